@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import shoal.bench.report.Report;
-import shoal.engine.expert.DiskExperts;
 import shoal.codec.expert.ExpertId;
+import shoal.engine.expert.DiskExperts;
 import shoal.testkit.lab.Conditions;
 import shoal.testkit.lab.UdpPath;
 

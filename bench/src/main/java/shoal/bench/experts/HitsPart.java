@@ -5,19 +5,19 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import shoal.bench.report.Report;
+import shoal.bridge.kernel.KernelChoice;
+import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.kernel.Kernels;
+import shoal.codec.expert.ExpertCounts;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.wire.Sampling;
 import shoal.engine.expert.DiskExperts;
 import shoal.engine.expert.ExpertCache;
 import shoal.engine.expert.PagedModel;
 import shoal.engine.generate.LocalGenerator;
-import shoal.bridge.kernel.KernelChoice;
-import shoal.bridge.kernel.KernelSettings;
-import shoal.bridge.kernel.Kernels;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.StageSettings;
 import shoal.engine.model.TensorSource;
-import shoal.codec.expert.ExpertCounts;
-import shoal.codec.expert.ExpertRegistry;
-import shoal.codec.wire.Sampling;
 
 /** How often an expert is in memory when its router asks, on a trained mixture whose topic changes with each prompt. */
 final class HitsPart implements Part {

@@ -1,9 +1,5 @@
 package shoal.bench.experts;
 
-import shoal.codec.wire.StageEntry;
-
-import shoal.codec.wire.GenerationFrame;
-
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -15,13 +11,15 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import shoal.bench.report.Report;
-import shoal.engine.model.ModelFile;
+import shoal.codec.base.NodeId;
 import shoal.codec.text.Tokenizer;
 import shoal.codec.text.Tokenizers;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.StageEntry;
 import shoal.core.audit.AuditDraw;
 import shoal.core.audit.Verdict;
-import shoal.codec.base.NodeId;
-import shoal.codec.wire.Sampling;
+import shoal.engine.model.ModelFile;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.peer.PeerRefusedException;
 
@@ -72,7 +70,8 @@ final class LiarsPart implements Part {
                 "liars found within the stated number of tokens", (double) found / (lies.size() * modes.size()), 1);
     }
 
-    private static boolean isFound(AuditedSwarm swarm, Lie lie, String mode, GenerationFrame.Generate request, Report report)
+    private static boolean isFound(
+            AuditedSwarm swarm, Lie lie, String mode, GenerationFrame.Generate request, Report report)
             throws Exception {
         String what = lie.text + ", " + mode;
         GenerateClient.Answer honest = swarm.generate(request);
@@ -80,8 +79,8 @@ final class LiarsPart implements Part {
             report.fail("an honest node was accused before " + what);
         }
         // Layers move back to a node that was let in again, which is over by now.
-        List<StageEntry> stages =
-                swarm.generate(new GenerationFrame.Generate(PROMPT, 1, Sampling.GREEDY)).stages();
+        List<StageEntry> stages = swarm.generate(new GenerationFrame.Generate(PROMPT, 1, Sampling.GREEDY))
+                .stages();
         NodeId chosen =
                 (lie == Lie.WRONG_TOKEN || lie == Lie.ONE_LOGIT_BIT ? stages.getLast() : stages.getFirst()).node();
         // It is not known which node will be drawn to audit, so all but the first stage's node are ready to lie.

@@ -10,8 +10,8 @@ import java.util.function.UnaryOperator;
 import shoal.bench.race.LlamaBench;
 import shoal.bench.report.Report;
 import shoal.bridge.kernel.KernelSettings;
-import shoal.engine.model.ModelFile;
 import shoal.codec.expert.ExpertRegistry;
+import shoal.engine.model.ModelFile;
 import shoal.verticles.cli.Relaunch;
 
 /** Tokens a second with a share of the experts in memory, beside llama.cpp under the same limit. */

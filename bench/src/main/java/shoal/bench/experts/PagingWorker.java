@@ -7,21 +7,21 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
-import shoal.engine.expert.DiskExperts;
-import shoal.engine.expert.ExpertCache;
-import shoal.engine.expert.PagedModel;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.codec.expert.ExpertCounts;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.engine.arch.Architectures;
+import shoal.engine.expert.DiskExperts;
+import shoal.engine.expert.ExpertCache;
+import shoal.engine.expert.PagedModel;
 import shoal.engine.model.Batch;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.expert.ExpertCounts;
-import shoal.codec.expert.ExpertRegistry;
 import shoal.verticles.inferencestage.StageRegistry;
 
 /**

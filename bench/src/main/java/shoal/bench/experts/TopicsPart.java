@@ -9,24 +9,24 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import shoal.bench.report.Report;
+import shoal.bridge.kernel.KernelChoice;
+import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.kernel.Kernels;
+import shoal.codec.expert.ExpertId;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.expert.ExpertUse;
+import shoal.codec.wire.Sampling;
+import shoal.core.expert.Gatekeeper;
+import shoal.core.expert.GatekeeperTraining;
+import shoal.core.expert.PromptWords;
+import shoal.core.expert.RequestUsage;
 import shoal.engine.expert.DiskExperts;
 import shoal.engine.expert.ExpertCache;
 import shoal.engine.expert.ExpertEvent;
 import shoal.engine.expert.PagedModel;
 import shoal.engine.generate.LocalGenerator;
-import shoal.bridge.kernel.KernelChoice;
-import shoal.bridge.kernel.KernelSettings;
-import shoal.bridge.kernel.Kernels;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.StageSettings;
-import shoal.codec.expert.ExpertId;
-import shoal.codec.expert.ExpertRegistry;
-import shoal.codec.expert.ExpertUse;
-import shoal.core.expert.Gatekeeper;
-import shoal.core.expert.GatekeeperTraining;
-import shoal.core.expert.PromptWords;
-import shoal.core.expert.RequestUsage;
-import shoal.codec.wire.Sampling;
 
 /** What the gatekeeper's classifier foresees from a prompt's words, beside the experts that are most used whatever the topic. */
 final class TopicsPart implements Part {

@@ -4,14 +4,14 @@ import java.lang.foreign.MemorySegment;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.expert.PagedModel;
 import shoal.bridge.kernel.ExpertPaging;
 import shoal.bridge.kernel.LateExperts;
 import shoal.bridge.kernel.PagedWeights;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.model.TensorSource;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.expert.PagedModel;
+import shoal.engine.model.TensorSource;
 
 /** A paged model that tells of its routers' choices, and of the engine's guesses, on the engine's thread. */
 record WatchedModel(PagedModel model, Listener listener) implements TensorSource, ExpertPaging {

@@ -19,6 +19,9 @@ import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.device.DeviceException;
 import shoal.bridge.kernel.device.DeviceKernels;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.TensorInfo;
+import shoal.engine.arch.Architectures;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomSource;
 import shoal.engine.make.Recipe;
@@ -26,9 +29,6 @@ import shoal.engine.model.Batch;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.base.LayerRange;
-import shoal.codec.gguf.TensorInfo;
 
 /** Measures whole models of random weights on a device, beside what its memory, its bus and its maker's library do in the same run. */
 final class GpuBench {

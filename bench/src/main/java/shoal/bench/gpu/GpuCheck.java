@@ -18,6 +18,9 @@ import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.device.DeviceKernels;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.scalar.ScalarOperations;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.GgmlType;
+import shoal.engine.arch.Architectures;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomBlocks;
 import shoal.engine.make.RandomSource;
@@ -25,9 +28,6 @@ import shoal.engine.make.Recipe;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.base.LayerRange;
-import shoal.codec.gguf.GgmlType;
 
 /** Whether a device computes what the oracle does, where no test can run: products of every type, and a tiny model of every family. */
 final class GpuCheck {

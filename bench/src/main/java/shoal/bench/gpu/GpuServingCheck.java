@@ -13,14 +13,14 @@ import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.kernel.device.DeviceKernels;
+import shoal.codec.base.LayerRange;
+import shoal.engine.arch.Architectures;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomSource;
 import shoal.engine.make.Recipe;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.base.LayerRange;
 
 /** What serving asks of a device, to the last bit: long contexts however they are cut, picked logits, and copied keys and values. */
 final class GpuServingCheck implements AutoCloseable {

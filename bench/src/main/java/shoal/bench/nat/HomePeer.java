@@ -1,9 +1,5 @@
 package shoal.bench.nat;
 
-import shoal.codec.wire.PieceFrame;
-
-import shoal.codec.wire.DhtFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -23,7 +19,9 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -62,7 +60,8 @@ public final class HomePeer {
         endpoint.onStream(StreamKind.DHT, stream -> stream.onFrame(_ -> stream.send(new DhtFrame.Pong())));
         endpoint.onStream(
                 StreamKind.PIECES,
-                stream -> stream.onFrame(_ -> stream.send(new PieceFrame.PieceData(Hash256.ZERO, 0, piece.duplicate()))));
+                stream ->
+                        stream.onFrame(_ -> stream.send(new PieceFrame.PieceData(Hash256.ZERO, 0, piece.duplicate()))));
     }
 
     public static void main(String[] arguments) throws IOException {

@@ -14,9 +14,9 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 import shoal.bench.report.FatJar;
+import shoal.testkit.lab.Run;
 import shoal.verticles.cli.Main;
 import shoal.verticles.cli.Relaunch;
-import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Testbed;
 
 /** The namespaces that {@code lab.py} makes, a rendezvous on their public host, and the processes in the homes. */

@@ -10,8 +10,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.regex.Matcher;
-import shoal.verticles.cli.Main;
 import shoal.testkit.lab.Run;
+import shoal.verticles.cli.Main;
 
 /** Runs {@code shoal up} in one home and {@code shoal join} in another, with the bundled model, and asks at the joiner's API. */
 final class Tokens {

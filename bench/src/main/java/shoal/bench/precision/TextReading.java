@@ -5,11 +5,11 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.engine.arch.Architectures;
 import shoal.engine.model.Batch;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
 
 /** One model with one type of KV cache, on its way through a text. */
 final class TextReading implements AutoCloseable {

@@ -11,16 +11,16 @@ import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.host.ComputePool;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.host.PieceRunner;
+import shoal.codec.base.LayerRange;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingState;
+import shoal.engine.arch.Architectures;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
 import shoal.engine.model.TensorSource;
-import shoal.engine.arch.Architectures;
 import shoal.engine.sampling.Sampler;
 import shoal.engine.sampling.TokenHistory;
-import shoal.codec.base.LayerRange;
-import shoal.codec.wire.Sampling;
-import shoal.codec.wire.SamplingState;
 
 /** One step of a model behind a long context, with sampling. Its first layers stand for all, and the context's values are not computed. */
 final class CutStep implements PieceRunner, AutoCloseable {

@@ -12,9 +12,9 @@ import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import shoal.engine.model.ModelFile;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.model.ModelFile;
 
 /**
  * Runs distributed-llama as a root and one worker on loopback, on random weights in the shape of a model. The rates are those that it

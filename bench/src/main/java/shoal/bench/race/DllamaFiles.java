@@ -9,10 +9,10 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import shoal.engine.make.RandomBlocks;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.make.RandomBlocks;
 
 /**
  * Writes a model of random weights and a tokenizer in distributed-llama's formats. Both files begin with a magic number, the header's

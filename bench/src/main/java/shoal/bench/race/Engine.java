@@ -16,13 +16,13 @@ import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.codec.base.LayerRange;
+import shoal.engine.arch.Architectures;
 import shoal.engine.model.Batch;
 import shoal.engine.model.CacheSetting;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.base.LayerRange;
 
 /**
  * A model opened for measuring, as {@code llama-bench} measures: random tokens, a prompt in chunks with the logits behind their

@@ -13,9 +13,9 @@ import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.host.ComputePool;
 import shoal.bridge.kernel.host.HostKernels;
+import shoal.engine.arch.Architectures;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.TensorSource;
-import shoal.engine.arch.Architectures;
 
 /**
  * Predicts the speed-up on more threads than this machine has: the time of one thread over the {@link CriticalPath}. It is a bound, since it knows nothing of

@@ -3,10 +3,10 @@ package shoal.bench.race;
 import java.io.IOException;
 import java.nio.file.Path;
 import shoal.bridge.kernel.CacheType;
+import shoal.engine.arch.Architectures;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.StageMemory;
-import shoal.engine.arch.Architectures;
 
 /** What a model's file says about the prompts that it takes, and about its memory with a cache in F16. */
 public record ModelNeeds(int vocabulary, int contextLength, StageMemory memory) {

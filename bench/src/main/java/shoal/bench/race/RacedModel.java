@@ -4,12 +4,12 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
-import shoal.engine.make.FileType;
-import shoal.engine.model.ModelFile;
-import shoal.engine.arch.Architectures;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.arch.Architectures;
+import shoal.engine.make.FileType;
+import shoal.engine.model.ModelFile;
 
 /**
  * A model file in a race.

@@ -8,8 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import shoal.bench.report.FatJar;
-import shoal.verticles.cli.Relaunch;
 import shoal.testkit.lab.Switch;
+import shoal.verticles.cli.Relaunch;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 

@@ -24,12 +24,12 @@ import shoal.bench.report.BenchCommand;
 import shoal.bench.report.FatJar;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
+import shoal.codec.base.Endpoint;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomModel;
 import shoal.engine.make.Recipe;
-import shoal.codec.base.Endpoint;
-import shoal.verticles.cli.files.CommandPeer;
 import shoal.testkit.lab.Switch;
+import shoal.verticles.cli.files.CommandPeer;
 
 /**
  * A file from one process to others over a {@link TransferLink}, until it is whole, verified and on disk at each; the same for each rival that

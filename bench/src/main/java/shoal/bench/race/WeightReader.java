@@ -5,8 +5,8 @@ import java.lang.foreign.ValueLayout;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.bridge.kernel.host.ComputePool;
-import shoal.engine.model.ModelFile;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.model.ModelFile;
 
 /**
  * The yardstick of decode: reads a model's weights and computes nothing. It reads the engine's own mapping with as many threads, in four

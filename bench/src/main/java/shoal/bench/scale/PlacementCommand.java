@@ -1,7 +1,5 @@
 package shoal.bench.scale;
 
-import shoal.codec.base.ContextLengths;
-
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
 import java.util.List;
@@ -13,12 +11,13 @@ import picocli.CommandLine.Option;
 import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
+import shoal.codec.base.ContextLengths;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.gguf.LayerWeights;
-import shoal.core.placement.CutCosts;
 import shoal.core.placement.ContextFitting;
+import shoal.core.placement.CutCosts;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.PlacementPlan;
 import shoal.core.placement.PlacementPlanner;

@@ -9,12 +9,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Objects;
-import shoal.engine.make.FileType;
-import shoal.engine.make.ModelQuantizer;
-import shoal.engine.make.RandomBlocks;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.make.FileType;
+import shoal.engine.make.ModelQuantizer;
+import shoal.engine.make.RandomBlocks;
 
 /** The model files that drafts are measured with. */
 final class DraftModels {

@@ -16,10 +16,10 @@ import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 import shoal.engine.make.FileType;
-import shoal.verticles.cli.files.Models;
-import shoal.verticles.environment.Environment;
 import shoal.testkit.lab.Conditions;
 import shoal.testkit.lab.Switch;
+import shoal.verticles.cli.files.Models;
+import shoal.verticles.environment.Environment;
 import shoal.verticles.testbed.Testbed;
 
 /** {@code ./shoal bench home}: a model that no one machine holds, on a home's network. */

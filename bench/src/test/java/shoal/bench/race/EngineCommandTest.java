@@ -18,9 +18,9 @@ import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
+import shoal.codec.gguf.TensorInfo;
 import shoal.engine.make.FileType;
 import shoal.engine.model.ModelFile;
-import shoal.codec.gguf.TensorInfo;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 

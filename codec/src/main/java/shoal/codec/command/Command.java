@@ -1,9 +1,5 @@
 package shoal.codec.command;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.GenerationFrame;
-
 import static shoal.codec.base.Bounds.requireRange;
 import static shoal.codec.base.Bounds.requireText;
 
@@ -19,6 +15,8 @@ import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.Urgency;

@@ -1,7 +1,5 @@
 package shoal.codec.command;
 
-import shoal.codec.wire.FileEntry;
-
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -19,6 +17,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.Urgency;

@@ -1,7 +1,5 @@
 package shoal.codec.command;
 
-import shoal.codec.wire.BatchFrame;
-
 import static shoal.codec.base.Bounds.requireRange;
 
 import java.util.List;
@@ -13,6 +11,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
+import shoal.codec.wire.BatchFrame;
 
 /** What a machine answers when it has done as asked. */
 public sealed interface Result {

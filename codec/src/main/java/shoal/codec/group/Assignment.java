@@ -40,7 +40,13 @@ public record Assignment(
 
     /** A group for all steps. */
     public Assignment(
-            Hash256 file, String name, long size, LayerRange layers, List<Contact> members, RowShares deal, boolean forced) {
+            Hash256 file,
+            String name,
+            long size,
+            LayerRange layers,
+            List<Contact> members,
+            RowShares deal,
+            boolean forced) {
         this(file, name, size, layers, members, deal, forced, Serves.ALL);
     }
 

@@ -1,7 +1,5 @@
 package shoal.codec.group;
 
-import shoal.codec.wire.BatchFrame;
-
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Consumer;
@@ -14,6 +12,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.Frame;
 
 /** {@link GroupMessage}s to frames and back; docs/internals/PROTOCOL.md has the layout. */

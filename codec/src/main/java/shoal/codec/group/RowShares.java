@@ -40,7 +40,8 @@ public record RowShares(List<Share> shares) {
     /** Equal shares for so many members, the leader included. */
     public static RowShares even(int members) {
         int each = WHOLE / members;
-        return new RowShares(Collections.nCopies(members - 1, new Share(each, Math.min(WHOLE, each + each / members / 2))));
+        return new RowShares(Collections.nCopies(
+                members - 1, new Share(each, Math.min(WHOLE, each + each / members / 2))));
     }
 
     public int members() {

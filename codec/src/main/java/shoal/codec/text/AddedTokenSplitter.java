@@ -8,9 +8,9 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.MalformedException;
 import shoal.codec.text.TokenizerRules.AddedToken;
 import shoal.codec.text.Vocabulary.Fragment;
-import shoal.codec.base.MalformedException;
 
 /**
  * Prepares a text for BPE in the steps of Hugging Face's tokenizers library: it cuts out the added tokens that match raw text,

@@ -16,8 +16,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.text.Vocabulary.Fragment;
 import shoal.codec.base.MalformedException;
+import shoal.codec.text.Vocabulary.Fragment;
 
 /**
  * Turns a conversation into the tokens of its prompt, so that only the template's own text becomes

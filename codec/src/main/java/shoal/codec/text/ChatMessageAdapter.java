@@ -9,9 +9,9 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.text.jinja.Template;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
+import shoal.codec.text.jinja.Template;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
 

@@ -9,10 +9,10 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.text.jinja.Template;
-import shoal.codec.text.jinja.TemplateException;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.text.jinja.Template;
+import shoal.codec.text.jinja.TemplateException;
 
 /**
  * Makes the prompt of a conversation with the template that comes with the model (key tokenizer.chat_template).

@@ -10,8 +10,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.text.Vocabulary.Fragment;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.text.Vocabulary.Fragment;
 
 /**
  * Writes the prompt from which a model writes what lies between two texts (Bavarian et al. 2022, "Efficient Training of Language

@@ -5,9 +5,9 @@ import java.util.Locale;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.text.Vocabulary.Defaults;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.text.Vocabulary.Defaults;
 
 /** The table of tokenizer models. */
 public final class Tokenizers {

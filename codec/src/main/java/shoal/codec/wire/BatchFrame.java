@@ -2,6 +2,7 @@ package shoal.codec.wire;
 
 import static shoal.codec.base.Bounds.requireRange;
 import static shoal.codec.base.Bounds.requireText;
+
 import java.nio.ByteBuffer;
 import java.util.List;
 import shoal.codec.base.Epoch;
@@ -130,7 +131,8 @@ public sealed interface BatchFrame extends Frame {
      */
     record Replay(BatchHead head) implements BatchFrame, ToStage {
         public Replay {
-            requireRange("last stage", head.lastStage(), head.stage() + 1, GenerationFrame.GenerationStarted.MAX_STAGES - 1);
+            requireRange(
+                    "last stage", head.lastStage(), head.stage() + 1, GenerationFrame.GenerationStarted.MAX_STAGES - 1);
         }
     }
 

@@ -130,7 +130,8 @@ final class BatchFrameCodec implements PayloadCodec {
                 f.parent().write(w.putLong(f.pipeline()).putLong(f.session()));
                 w.putByte(f.withDecode() ? 1 : 0);
             }
-            case BatchFrame.Computing f -> w.putLong(f.pipeline()).putInt(f.epoch().number());
+            case BatchFrame.Computing f ->
+                w.putLong(f.pipeline()).putInt(f.epoch().number());
             case BatchFrame.Barrier f ->
                 w.putLong(f.pipeline())
                         .putInt(f.epoch().number())

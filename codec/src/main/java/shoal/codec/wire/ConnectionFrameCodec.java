@@ -55,7 +55,8 @@ final class ConnectionFrameCodec implements PayloadCodec {
                         readEndpoints(c, Contact.MAX_ENDPOINTS));
             case PUNCH_AT -> new ConnectionFrame.PunchAt(c.readLong("time"));
             case DIAL_BACK -> new ConnectionFrame.DialBack(readEndpoint(c));
-            case DIALED_BACK -> new ConnectionFrame.DialedBack(c.readText("failure", Frame.MAX_TEXT_BYTES), readEndpoint(c));
+            case DIALED_BACK ->
+                new ConnectionFrame.DialedBack(c.readText("failure", Frame.MAX_TEXT_BYTES), readEndpoint(c));
             default -> throw misplaced(type);
         };
     }

@@ -1,6 +1,7 @@
 package shoal.codec.wire;
 
 import static shoal.codec.base.Bounds.requireRange;
+
 import java.util.List;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;

@@ -23,7 +23,8 @@ final class DhtFrameCodec implements PayloadCodec {
             case NODES -> new DhtFrame.Nodes(readContacts(c));
             case FIND_PROVIDERS -> new DhtFrame.FindProviders(c.readHash("key"));
             case PROVIDERS ->
-                new DhtFrame.Providers(readList(c, "records", Frame.MAX_RECORDS, 3, () -> readRecord(c)), readContacts(c));
+                new DhtFrame.Providers(
+                        readList(c, "records", Frame.MAX_RECORDS, 3, () -> readRecord(c)), readContacts(c));
             case ADD_PROVIDER -> new DhtFrame.AddProvider(readRecord(c));
             case PROVIDER_ADDED -> new DhtFrame.ProviderAdded(readFlag(c, "kept"));
             default -> throw misplaced(type);

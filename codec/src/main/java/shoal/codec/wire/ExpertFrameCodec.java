@@ -31,7 +31,8 @@ final class ExpertFrameCodec implements PayloadCodec {
             case REQUEST_EXPERT ->
                 new ExpertFrame.RequestExpert(
                         c.readHash("pieces root"), c.readUnsignedShort("layer"), c.readUnsignedShort("expert"));
-            case EXPERT_DATA -> new ExpertFrame.ExpertData(readFlag(c, "from memory"), c.readSlice("bytes", c.remaining()));
+            case EXPERT_DATA ->
+                new ExpertFrame.ExpertData(readFlag(c, "from memory"), c.readSlice("bytes", c.remaining()));
             case RUN_EXPERT ->
                 new ExpertFrame.RunExpert(
                         c.readInt("number"),
@@ -74,7 +75,8 @@ final class ExpertFrameCodec implements PayloadCodec {
             case ExpertFrame.RequestExpert f ->
                 w.putHash(f.piecesRoot()).putShort(f.layer()).putShort(f.expert());
             case ExpertFrame.ExpertData f -> w.putByte(f.fromMemory() ? 1 : 0);
-            case ExpertFrame.RunExpert f -> w.putInt(f.number()).putShort(f.layer()).putShort(f.expert());
+            case ExpertFrame.RunExpert f ->
+                w.putInt(f.number()).putShort(f.layer()).putShort(f.expert());
             case ExpertFrame.ExpertResult f -> w.putInt(f.number());
             case ExpertFrame.ExpertWish f -> {
                 w.putLong(f.pipeline())

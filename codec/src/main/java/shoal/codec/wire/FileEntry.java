@@ -2,6 +2,7 @@ package shoal.codec.wire;
 
 import static shoal.codec.base.Bounds.requireRange;
 import static shoal.codec.base.Bounds.requireText;
+
 import shoal.codec.base.Hash256;
 
 /** One seeded file. */

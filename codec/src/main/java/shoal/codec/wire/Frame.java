@@ -1,6 +1,5 @@
 package shoal.codec.wire;
 
-
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
@@ -8,7 +7,19 @@ import java.nio.ByteOrder;
  * One message on a stream. The record's components stand on the wire in this order. A text is its UTF-8 size and bytes, a
  * list its count and elements, a hash 32 bytes, an address its host (text) and port, a contact its id and addresses.
  */
-public sealed interface Frame permits BatchFrame, ConnectionFrame, DhtFrame, EmbeddingFrame, ExpertFrame, GenerationFrame, JournalFrame, KvCacheFrame, LivenessFrame, MembershipFrame, PieceFrame, ProxyFrame {
+public sealed interface Frame
+        permits BatchFrame,
+                ConnectionFrame,
+                DhtFrame,
+                EmbeddingFrame,
+                ExpertFrame,
+                GenerationFrame,
+                JournalFrame,
+                KvCacheFrame,
+                LivenessFrame,
+                MembershipFrame,
+                PieceFrame,
+                ProxyFrame {
     /** A text that a person reads: a name, a reason. */
     int MAX_TEXT_BYTES = 1024;
 

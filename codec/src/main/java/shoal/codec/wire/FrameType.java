@@ -50,7 +50,10 @@ public enum FrameType {
     STAGE_FAILED(0x33, BatchFrame.StageFailed.class, StreamKind.STAGE, 4 * 1024),
     SEQUENCE_TOKENS(0x34, BatchFrame.SequenceTokens.class, StreamKind.STAGE, 32 * 1024),
     OPEN_SEQUENCE(
-            0x35, BatchFrame.OpenSequence.class, StreamKind.STAGE, Sampling.MAX_GRAMMAR_BYTES + Sampling.MAX_OTHER_BYTES),
+            0x35,
+            BatchFrame.OpenSequence.class,
+            StreamKind.STAGE,
+            Sampling.MAX_GRAMMAR_BYTES + Sampling.MAX_OTHER_BYTES),
     REPLAY(0x36, BatchFrame.Replay.class, StreamKind.STAGE, 32 * 1024),
     RELEASE(0x37, BatchFrame.Release.class, StreamKind.STAGE, 16 * 1024),
     KEY_VALUES(0x38, KvCacheFrame.KeyValues.class, StreamKind.STAGE, KvCacheFrame.KeyValues.MAX_BYTES + 512),
@@ -135,7 +138,11 @@ public enum FrameType {
     PUNCH_AT(0xb9, ConnectionFrame.PunchAt.class, StreamKind.CONTROL, 8),
 
     FOLLOW_EXPERTS(0xc0, ExpertFrame.FollowExperts.class, StreamKind.EXPERTS, 40),
-    EXPERTS_HELD(0xc1, ExpertFrame.ExpertsHeld.class, StreamKind.EXPERTS, 2 * ExpertFrame.ExpertsHeld.MAX_BITS_BYTES + 2 * 1024),
+    EXPERTS_HELD(
+            0xc1,
+            ExpertFrame.ExpertsHeld.class,
+            StreamKind.EXPERTS,
+            2 * ExpertFrame.ExpertsHeld.MAX_BITS_BYTES + 2 * 1024),
     REQUEST_EXPERT(0xc2, ExpertFrame.RequestExpert.class, StreamKind.EXPERTS, 48),
     EXPERT_DATA(0xc3, ExpertFrame.ExpertData.class, StreamKind.EXPERTS, ExpertFrame.ExpertData.MAX_BYTES + 1),
     RUN_EXPERT(0xc4, ExpertFrame.RunExpert.class, StreamKind.EXPERTS, ExpertFrame.RunExpert.MAX_BYTES + 24),
@@ -152,8 +159,10 @@ public enum FrameType {
     PREFILL(0xf1, KvCacheFrame.Prefill.class, StreamKind.PREFILL, KvCacheFrame.Prefill.MAX_BYTES),
     GROUP(0xf8, BatchFrame.Group.class, StreamKind.GROUP, BatchFrame.Group.MAX_BYTES),
 
-    ENCODE_PICTURE(0x90, EmbeddingFrame.EncodePicture.class, StreamKind.PICTURE, EmbeddingFrame.EncodePicture.MAX_BYTES + 512),
-    PICTURE_VECTORS(0x91, EmbeddingFrame.PictureVectors.class, StreamKind.PICTURE, EmbeddingFrame.PictureVectors.MAX_BYTES);
+    ENCODE_PICTURE(
+            0x90, EmbeddingFrame.EncodePicture.class, StreamKind.PICTURE, EmbeddingFrame.EncodePicture.MAX_BYTES + 512),
+    PICTURE_VECTORS(
+            0x91, EmbeddingFrame.PictureVectors.class, StreamKind.PICTURE, EmbeddingFrame.PictureVectors.MAX_BYTES);
 
     private static final FrameType[] BY_NUMBER = new FrameType[0x100];
     private static final Map<Class<?>, FrameType> BY_RECORD = new IdentityHashMap<>();

@@ -52,8 +52,8 @@ final class GenerationFrameCodec implements PayloadCodec {
                                 "tokens with bytes",
                                 1 + Sampling.MAX_LOGPROBS,
                                 1,
-                                () -> ByteBuffer.wrap(
-                                        c.readSizedBytes("bytes of a token", GenerationFrame.GeneratedToken.MAX_TOKEN_BYTES))));
+                                () -> ByteBuffer.wrap(c.readSizedBytes(
+                                        "bytes of a token", GenerationFrame.GeneratedToken.MAX_TOKEN_BYTES))));
             case GENERATION_DONE ->
                 new GenerationFrame.GenerationDone(
                         readStopReason(c),
@@ -61,7 +61,9 @@ final class GenerationFrameCodec implements PayloadCodec {
                         c.readVarint("first token micros", 0, Varint.MAX),
                         c.readVarint("total micros", 0, Varint.MAX),
                         readFlag(c, "exact"));
-            case ASK_PLAN -> new GenerationFrame.AskPlan((int) c.readVarint("sequences", 0, GenerationFrame.AskPlan.MAX_SEQUENCES + 1) - 1);
+            case ASK_PLAN ->
+                new GenerationFrame.AskPlan(
+                        (int) c.readVarint("sequences", 0, GenerationFrame.AskPlan.MAX_SEQUENCES + 1) - 1);
             case PLAN -> new GenerationFrame.Plan(c.readText("plan", GenerationFrame.Plan.MAX_BYTES));
             case ASK_SAMPLING -> new GenerationFrame.AskSampling();
             case SAMPLING_DEFAULTS -> new GenerationFrame.SamplingDefaults(readSamplingValues(c));
@@ -72,7 +74,8 @@ final class GenerationFrameCodec implements PayloadCodec {
                         CoordinatorState.values()[(int) c.readVarint("duty", 0, CoordinatorState.values().length - 1)],
                         c.readText("reason", Frame.MAX_TEXT_BYTES));
             case RESUME -> new GenerationFrame.Resume(Progress.read(c));
-            case TOKEN_CONTEXT -> new GenerationFrame.TokenContext(Provenance.read(c), new SamplingState(readFloat(c, "mu")));
+            case TOKEN_CONTEXT ->
+                new GenerationFrame.TokenContext(Provenance.read(c), new SamplingState(readFloat(c, "mu")));
             case ASK_WAITING -> new GenerationFrame.AskWaiting();
             case WAITING -> new GenerationFrame.Waiting(c.readText("reason", Frame.MAX_TEXT_BYTES));
             case WANT_RECEIPT -> new GenerationFrame.WantReceipt();

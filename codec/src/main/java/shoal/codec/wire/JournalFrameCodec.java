@@ -29,7 +29,8 @@ final class JournalFrameCodec implements PayloadCodec {
         return switch (type) {
             case FOLLOW_JOURNAL -> new JournalFrame.FollowJournal(c.readHash("model"));
             case JOURNAL_OPENED -> new JournalFrame.JournalOpened((int) c.readVarint("term", 1, Integer.MAX_VALUE));
-            case JOURNAL_PLACED -> new JournalFrame.JournalPlaced(c.readText("order", Frame.MAX_TEXT_BYTES), readStages(c));
+            case JOURNAL_PLACED ->
+                new JournalFrame.JournalPlaced(c.readText("order", Frame.MAX_TEXT_BYTES), readStages(c));
             case JOURNAL_BEGUN -> {
                 String id = c.readText("id", Frame.MAX_TEXT_BYTES);
                 String form = c.readText("form", Frame.MAX_TEXT_BYTES);
@@ -57,7 +58,8 @@ final class JournalFrameCodec implements PayloadCodec {
                         readTop(c),
                         new SamplingState(readFloat(c, "mu")));
             case JOURNAL_ENDED ->
-                new JournalFrame.JournalEnded(c.readText("id", Frame.MAX_TEXT_BYTES), readFlag(c, "whole"), readStopReason(c));
+                new JournalFrame.JournalEnded(
+                        c.readText("id", Frame.MAX_TEXT_BYTES), readFlag(c, "whole"), readStopReason(c));
             case JOURNAL_HEARD -> new JournalFrame.JournalHeard(c.readVarint("frames", 0, Varint.MAX));
             default -> throw misplaced(type);
         };

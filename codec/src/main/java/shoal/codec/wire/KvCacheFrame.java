@@ -2,6 +2,7 @@ package shoal.codec.wire;
 
 import static shoal.codec.base.Bounds.requireRange;
 import static shoal.codec.base.Bounds.requireText;
+
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;

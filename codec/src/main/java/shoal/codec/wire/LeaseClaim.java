@@ -1,6 +1,7 @@
 package shoal.codec.wire;
 
 import static shoal.codec.base.Bounds.requireRange;
+
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 
@@ -12,10 +13,7 @@ import shoal.codec.base.NodeId;
  * @param dead a leader whose process it has seen end, so that its lease need not run out; or null
  */
 public record LeaseClaim(
-        int term,
-        int seniority,
-        boolean settled,
-        @Nullable NodeId dead) {
+        int term, int seniority, boolean settled, @Nullable NodeId dead) {
     public LeaseClaim {
         requireRange("seniority", seniority, 1, term);
     }

@@ -26,7 +26,8 @@ final class LivenessFrameCodec implements PayloadCodec {
                         readEpoch(c),
                         Availability.ofNumber(c.readUnsignedByte("availability")),
                         c.readUnsignedShort("wire port"));
-            case ASK_LEASE -> new LivenessFrame.AskLease(c.readHash("model"), readFlag(c, "claims") ? readClaim(c) : null);
+            case ASK_LEASE ->
+                new LivenessFrame.AskLease(c.readHash("model"), readFlag(c, "claims") ? readClaim(c) : null);
             case LEASE ->
                 new LivenessFrame.Lease(
                         readOptional(c, "holder"),
@@ -37,7 +38,8 @@ final class LivenessFrameCodec implements PayloadCodec {
             case RELIEVED -> new LivenessFrame.Relieved(readEpoch(c));
             case REST -> new LivenessFrame.Rest(readFlag(c, "rest"));
             case RESTED ->
-                new LivenessFrame.Rested(Availability.ofNumber(c.readUnsignedByte("availability")), readFlag(c, "relieved"));
+                new LivenessFrame.Rested(
+                        Availability.ofNumber(c.readUnsignedByte("availability")), readFlag(c, "relieved"));
             case ASK_WAKE_OFFER -> new LivenessFrame.AskWakeOffer();
             case WAKE_OFFER -> readWakeOffer(c);
             case WAKE_NEIGHBOUR -> new LivenessFrame.WakeNeighbour(readWakeOffer(c));

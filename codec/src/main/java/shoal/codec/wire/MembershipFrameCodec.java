@@ -35,7 +35,8 @@ final class MembershipFrameCodec implements PayloadCodec {
             case MODEL_REPORT -> new MembershipFrame.ModelReport(c.readSlice("report", c.remaining()));
             case MODELS ->
                 new MembershipFrame.Models(
-                        c.readHash("digest"), ByteBuffer.wrap(c.readSizedBytes("report", MembershipFrame.Models.MAX_BYTES)));
+                        c.readHash("digest"),
+                        ByteBuffer.wrap(c.readSizedBytes("report", MembershipFrame.Models.MAX_BYTES)));
             case ORDER -> new MembershipFrame.Order(c.readText("order", MembershipFrame.Order.MAX_BYTES));
             case RECORDS -> new MembershipFrame.Records(c.readSlice("message", c.remaining()));
             case DELIVERY -> new MembershipFrame.Delivery(c.readSlice("message", c.remaining()));
@@ -56,7 +57,8 @@ final class MembershipFrameCodec implements PayloadCodec {
             }
             case MembershipFrame.Admitted f -> write(w.putSizedBytes(Frame.copy(f.membership())), f.roster());
             case MembershipFrame.Models f -> w.putHash(f.digest()).putSizedBytes(Frame.copy(f.disk()));
-            case MembershipFrame.RosterNews f -> w.putSizedBytes(Frame.copy(f.signed())).putVarint(f.epochSeconds());
+            case MembershipFrame.RosterNews f ->
+                w.putSizedBytes(Frame.copy(f.signed())).putVarint(f.epochSeconds());
             case MembershipFrame.ModelReport _ -> {}
             case MembershipFrame.Order f -> w.putText(f.json());
             case MembershipFrame.Delivery _, MembershipFrame.Records _ -> {}

@@ -15,7 +15,8 @@ import shoal.codec.metainfo.Metainfo;
  * @param adapter a LoRA adapter
  * @param draft Gemma 4's draft file
  */
-public record Overlays(@Nullable FileEntry adapter, @Nullable FileEntry draft) {
+public record Overlays(
+        @Nullable FileEntry adapter, @Nullable FileEntry draft) {
     public static final Overlays NONE = new Overlays(null, null);
 
     public List<FileEntry> all() {

@@ -19,7 +19,8 @@ final class PieceFrameCodec implements PayloadCodec {
     public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case LIST_FILES -> new PieceFrame.ListFiles();
-            case FILE_LIST -> new PieceFrame.FileList(readList(c, "files", PieceFrame.FileList.MAX_FILES, 66, () -> readFile(c)));
+            case FILE_LIST ->
+                new PieceFrame.FileList(readList(c, "files", PieceFrame.FileList.MAX_FILES, 66, () -> readFile(c)));
             case REQUEST_METADATA -> new PieceFrame.RequestMetadata(c.readHash("hash"));
             case METADATA -> {
                 int size = (int) c.readVarint("info size", 1, PieceFrame.Metadata.MAX_INFO_BYTES);
@@ -32,8 +33,9 @@ final class PieceFrameCodec implements PayloadCodec {
                 yield new PieceFrame.Holding(root, c.readSlice("bitfield", size));
             }
             case HAVE ->
-                new PieceFrame.Have(c.readHash("pieces root"), (int) c.readVarint("first piece", 0, Integer.MAX_VALUE), (int)
-                        c.readVarint("piece count", 1, Integer.MAX_VALUE));
+                new PieceFrame.Have(
+                        c.readHash("pieces root"), (int) c.readVarint("first piece", 0, Integer.MAX_VALUE), (int)
+                                c.readVarint("piece count", 1, Integer.MAX_VALUE));
             case REQUEST_PIECE ->
                 new PieceFrame.RequestPiece(c.readHash("pieces root"), c.readVarint("first block", 0, Varint.MAX), (int)
                         c.readVarint("block count", 1, PieceFrame.RequestPiece.MAX_BLOCKS));
@@ -48,8 +50,9 @@ final class PieceFrameCodec implements PayloadCodec {
                         c.readVarint("first block", 0, Varint.MAX),
                         ErrorCode.ofNumber(c.readVarint("error code", 0, Varint.MAX)));
             case CANCEL_REQUEST ->
-                new PieceFrame.CancelRequest(c.readHash("pieces root"), c.readVarint("first block", 0, Varint.MAX), (int)
-                        c.readVarint("block count", 1, PieceFrame.RequestPiece.MAX_BLOCKS));
+                new PieceFrame.CancelRequest(
+                        c.readHash("pieces root"), c.readVarint("first block", 0, Varint.MAX), (int)
+                                c.readVarint("block count", 1, PieceFrame.RequestPiece.MAX_BLOCKS));
             case PLACED ->
                 new PieceFrame.Placed(
                         c.readHash("pieces root"), (int) c.readVarint("first piece", 0, Integer.MAX_VALUE), (int)

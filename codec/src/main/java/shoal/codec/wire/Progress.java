@@ -30,7 +30,8 @@ public record Progress(List<ChosenToken> tokens, Provenance provenance, int reco
         Provenance provenance = Provenance.read(in);
         int recoveries = (int) in.readVarint("recoveries", 0, Short.MAX_VALUE);
         return new Progress(
-                FrameDecoder.readList(in, "tokens", GenerationFrame.Generate.MAX_TOKENS, 10, () -> ChosenToken.read(in)),
+                FrameDecoder.readList(
+                        in, "tokens", GenerationFrame.Generate.MAX_TOKENS, 10, () -> ChosenToken.read(in)),
                 provenance,
                 recoveries);
     }

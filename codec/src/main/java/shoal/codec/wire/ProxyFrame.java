@@ -2,6 +2,7 @@ package shoal.codec.wire;
 
 import static shoal.codec.base.Bounds.requireRange;
 import static shoal.codec.base.Bounds.requireText;
+
 import java.nio.ByteBuffer;
 
 /** A frame of a request that is proxied to another coordinator. */
@@ -14,7 +15,8 @@ public sealed interface ProxyFrame extends Frame {
      * @param lastEventId as the header of that name, empty for none
      * @param user the machine that asked
      */
-    record ProxiedAsk(String method, String path, String lastEventId, String user, ByteBuffer body) implements ProxyFrame {
+    record ProxiedAsk(String method, String path, String lastEventId, String user, ByteBuffer body)
+            implements ProxyFrame {
         public static final int MAX_BODY_BYTES = 32 << 20;
         public static final int MAX_PATH_BYTES = 8 * 1024;
 

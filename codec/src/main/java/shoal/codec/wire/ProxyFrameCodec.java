@@ -21,7 +21,8 @@ final class ProxyFrameCodec implements PayloadCodec {
                         c.readText("user", Frame.MAX_TEXT_BYTES),
                         c.readSlice("body", c.remaining()));
             case PROXY_HEAD ->
-                new ProxyFrame.ProxiedHead(c.readUnsignedShort("status"), c.readText("content type", Frame.MAX_TEXT_BYTES));
+                new ProxyFrame.ProxiedHead(
+                        c.readUnsignedShort("status"), c.readText("content type", Frame.MAX_TEXT_BYTES));
             case PROXY_BYTES -> new ProxyFrame.ProxiedBytes(c.readSlice("bytes", c.remaining()));
             case PROXY_MESSAGE -> new ProxyFrame.ProxiedMessage(c.readSlice("message", c.remaining()));
             default -> throw misplaced(type);

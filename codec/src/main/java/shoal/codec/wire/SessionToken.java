@@ -1,6 +1,7 @@
 package shoal.codec.wire;
 
 import static shoal.codec.base.Bounds.requireRange;
+
 import java.util.List;
 
 /**

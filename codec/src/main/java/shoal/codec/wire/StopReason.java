@@ -1,6 +1,5 @@
 package shoal.codec.wire;
 
-
 /** Why a generation ended. */
 public enum StopReason {
     LENGTH,

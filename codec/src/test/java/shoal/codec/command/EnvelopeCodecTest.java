@@ -1,7 +1,5 @@
 package shoal.codec.command;
 
-import shoal.codec.wire.FileEntry;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -22,6 +20,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.Urgency;
@@ -130,9 +129,7 @@ class EnvelopeCodecTest {
                         0,
                         null,
                         Urgency.NOW,
-                        new Overlays(
-                                new FileEntry(HASH, HASH, "a.gguf", 7),
-                                new FileEntry(HASH, HASH, "d.gguf", 9)),
+                        new Overlays(new FileEntry(HASH, HASH, "a.gguf", 7), new FileEntry(HASH, HASH, "d.gguf", 9)),
                         false),
                 new Command.UnloadShard(2, null, null),
                 new Command.UnloadShard(2, new LayerRange(1, 3), HASH),

@@ -16,7 +16,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** A leader and its helpers generate tokens in virtual time. */
 class BalanceTest {
     private static final long MILLI = 1_000_000;
-    private static final RowShares THREE = new RowShares(List.of(new RowShares.Share(341, 420), new RowShares.Share(341, 420)));
+    private static final RowShares THREE =
+            new RowShares(List.of(new RowShares.Share(341, 420), new RowShares.Share(341, 420)));
 
     private final Random noise = new Random(1);
 

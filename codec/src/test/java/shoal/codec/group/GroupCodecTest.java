@@ -1,7 +1,5 @@
 package shoal.codec.group;
 
-import shoal.codec.wire.BatchFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
@@ -14,6 +12,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.BatchFrame;
 
 class GroupCodecTest {
     private static final LayerRange LAYERS = new LayerRange(3, 70);
@@ -57,5 +56,4 @@ class GroupCodecTest {
             }
         }
     }
-
 }

@@ -13,7 +13,8 @@ import org.junit.jupiter.api.Test;
 /** Three members go through a prompt's layers in virtual time. */
 class SteeringTest {
     private static final long MILLI = 1_000_000;
-    private static final RowShares THREE = new RowShares(List.of(new RowShares.Share(341, 420), new RowShares.Share(341, 420)));
+    private static final RowShares THREE =
+            new RowShares(List.of(new RowShares.Share(341, 420), new RowShares.Share(341, 420)));
 
     /** The turns of a layer for one machine alone, in milliseconds. Two chunks take each of them. */
     private static final int[] TURNS = {36, 36, 24, 24, 132, 132, 66, 66};

@@ -1,7 +1,5 @@
 package shoal.codec.wire;
 
-import java.util.stream.Stream;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -22,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -70,7 +69,8 @@ class FrameTest {
     /** One frame of every type. */
     static List<Frame> frames() {
         return List.of(
-                new ConnectionFrame.Hello("shoal 0.1.0", Role.NODE, "llama", CONTACT.endpoints(), HASH, Introduction.NONE),
+                new ConnectionFrame.Hello(
+                        "shoal 0.1.0", Role.NODE, "llama", CONTACT.endpoints(), HASH, Introduction.NONE),
                 new ConnectionFrame.Welcome(
                         "shoal 0.1.0",
                         Role.RENDEZVOUS,
@@ -175,7 +175,8 @@ class FrameTest {
                         List.of(7, 8)),
                 new BatchFrame.TokensSampled(
                         5, Epoch.FIRST, 9, List.of(), List.of(), List.of(new DraftedTokens(5, List.of(1, 2)))),
-                new EmbeddingFrame.Embed(new TextBatchHead(5, new Epoch(3), 9, 0, List.of(2, 70), 0, false), buffer(288)),
+                new EmbeddingFrame.Embed(
+                        new TextBatchHead(5, new Epoch(3), 9, 0, List.of(2, 70), 0, false), buffer(288)),
                 new EmbeddingFrame.Embed(new TextBatchHead(5, new Epoch(3), 9, 1, List.of(2), 512, true), buffer(256)),
                 new EmbeddingFrame.Embedded(5, new Epoch(3), 9, buffer(128)),
                 new EmbeddingFrame.EmbedFailed(5, new Epoch(3), 9, ErrorCode.CONTEXT, "too long"),
@@ -245,7 +246,8 @@ class FrameTest {
                 new ConnectionFrame.DialBack(new Endpoint("10.0.0.5", 5801)),
                 new ConnectionFrame.DialedBack("refused", new Endpoint("10.0.0.1", 5801)),
                 new ExpertFrame.FollowExperts(HASH, 65_536),
-                new ExpertFrame.ExpertsHeld("sums", ByteBuffer.wrap(new byte[] {5}), ByteBuffer.wrap(new byte[] {15, 1})),
+                new ExpertFrame.ExpertsHeld(
+                        "sums", ByteBuffer.wrap(new byte[] {5}), ByteBuffer.wrap(new byte[] {15, 1})),
                 new ExpertFrame.RequestExpert(HASH, 3, 7),
                 new ExpertFrame.ExpertData(true, ByteBuffer.allocate(3)),
                 new ExpertFrame.RunExpert(9, 3, 7, ByteBuffer.allocate(8)),
@@ -282,8 +284,10 @@ class FrameTest {
         var seen = EnumSet.noneOf(FrameType.class);
         frames().forEach(frame -> seen.add(frame.type()));
         assertEquals(EnumSet.allOf(FrameType.class), seen);
-        int records = Stream.of(Frame.class.getPermittedSubclasses()).mapToInt(family -> family.getPermittedSubclasses().length).sum();
-assertEquals(records, seen.size(), "a record has no row in FrameType");
+        int records = Stream.of(Frame.class.getPermittedSubclasses())
+                .mapToInt(family -> family.getPermittedSubclasses().length)
+                .sum();
+        assertEquals(records, seen.size(), "a record has no row in FrameType");
     }
 
     @ParameterizedTest
@@ -465,7 +469,10 @@ assertEquals(records, seen.size(), "a record has no row in FrameType");
     void tellsOfPiecesInRuns() {
         BitSet pieces = BitSet.valueOf(new long[] {0b1011_0000_0001L});
         assertEquals(
-                List.of(new PieceFrame.Have(HASH, 0, 1), new PieceFrame.Have(HASH, 8, 2), new PieceFrame.Have(HASH, 11, 1)),
+                List.of(
+                        new PieceFrame.Have(HASH, 0, 1),
+                        new PieceFrame.Have(HASH, 8, 2),
+                        new PieceFrame.Have(HASH, 11, 1)),
                 PieceFrame.Have.ofAll(HASH, pieces));
         assertEquals(List.of(), PieceFrame.Have.ofAll(HASH, new BitSet()));
     }

@@ -2,7 +2,6 @@ package shoal.bridge.kernel;
 
 import shoal.codec.base.ContextLengths;
 
-
 /**
  * What a device should know of a stage beside its program.
  *

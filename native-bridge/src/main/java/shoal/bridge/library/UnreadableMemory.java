@@ -1,7 +1,6 @@
 package shoal.bridge.library;
 
 import java.lang.foreign.Arena;
-
 import java.lang.foreign.MemorySegment;
 
 /** Memory that has a size and no content. Making it is a restricted call, and only this module has native access. */

@@ -5,19 +5,19 @@ import java.nio.file.Path;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.locks.ReentrantLock;
-import shoal.engine.generate.HeaderCheck;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.codec.base.MalformedException;
+import shoal.codec.text.Tokenizer;
+import shoal.codec.text.Tokenizers;
+import shoal.engine.arch.Architectures;
+import shoal.engine.generate.HeaderCheck;
 import shoal.engine.model.CacheSetting;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Pooling;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.text.Tokenizer;
-import shoal.codec.text.Tokenizers;
-import shoal.codec.base.MalformedException;
 import shoal.library.ShoalException.Reason;
 
 /** A model in this process. It owns the mapped file and the kernels. */

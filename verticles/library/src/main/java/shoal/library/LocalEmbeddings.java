@@ -5,14 +5,14 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.text.EmbeddingEncoder;
+import shoal.engine.arch.Architectures;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Pooling;
 import shoal.engine.model.Stage;
 import shoal.engine.model.TextBatches;
-import shoal.engine.arch.Architectures;
-import shoal.codec.text.EmbeddingEncoder;
-import shoal.codec.base.MalformedException;
-import shoal.codec.gguf.Gguf;
 import shoal.library.ShoalException.Reason;
 
 /** Embeds texts in this process, and cuts or refuses long ones as {@code /v1/embeddings} does. */

@@ -5,8 +5,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.text.Tokenizer;
 import shoal.codec.base.MalformedException;
+import shoal.codec.text.Tokenizer;
 
 /**
  * Reads GBNF, the dialect of llama.cpp (its grammars/README.md): rules {@code name ::= …}, alternates, literals, character classes,

@@ -7,8 +7,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.text.Tokenizer;
 import shoal.codec.base.MalformedException;
+import shoal.codec.text.Tokenizer;
 
 /**
  * A grammar over bytes, compiled from GBNF: each rule has alternatives, each alternative is a run of elements that ends with {@link

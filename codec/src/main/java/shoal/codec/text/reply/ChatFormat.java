@@ -13,13 +13,13 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.MalformedException;
 import shoal.codec.text.ChatEncoder;
 import shoal.codec.text.ChatTemplate;
 import shoal.codec.text.Detokenizer;
 import shoal.codec.text.PictureMarks;
 import shoal.codec.text.Tokenizer;
 import shoal.codec.text.grammar.JsonSchemaGrammar;
-import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ThinkingBudget;
 
 /**

@@ -5,8 +5,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import shoal.codec.text.grammar.Schema;
 import shoal.codec.base.MalformedException;
+import shoal.codec.text.grammar.Schema;
 
 /**
  * The JSON types that a schema allows for a value. They decide whether an unquoted {@code 7} is a number or a string.

@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.MalformedException;
 import shoal.codec.text.grammar.JsonSchemaGrammar;
 import shoal.codec.text.grammar.Schema;
-import shoal.codec.base.MalformedException;
 
 /** A function that a request offers. @param parameters its JSON schema */
 record ToolDefinition(String name, Map<?, ?> parameters, boolean strict) {

@@ -13,10 +13,10 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.MalformedException;
 import shoal.codec.text.ChatEncoder;
 import shoal.codec.text.ChatTemplate;
 import shoal.codec.text.jinja.TemplateException;
-import shoal.codec.base.MalformedException;
 import tools.jackson.databind.json.JsonMapper;
 
 /**

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.codec.text.WordTokenizer;
 import shoal.codec.base.MalformedException;
+import shoal.codec.text.WordTokenizer;
 
 class GrammarTest {
     private static final WordTokenizer BYTES = WordTokenizer.ofBytesAnd(

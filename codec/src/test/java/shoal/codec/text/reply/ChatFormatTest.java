@@ -24,8 +24,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.codec.text.ChatTemplate;
 import shoal.codec.base.MalformedException;
+import shoal.codec.text.ChatTemplate;
 import shoal.codec.wire.Sampling;
 
 /** Replies that no template writes: broken ones, those of described families, and those that a request forbids. */

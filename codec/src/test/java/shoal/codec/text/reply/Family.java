@@ -17,6 +17,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.SharedData;
+import shoal.codec.gguf.GgufWriter;
+import shoal.codec.gguf.MetadataValue;
 import shoal.codec.text.ChatTemplate;
 import shoal.codec.text.Detokenizer;
 import shoal.codec.text.Tokenizer;
@@ -24,8 +26,6 @@ import shoal.codec.text.TokenizerRules;
 import shoal.codec.text.Tokenizers;
 import shoal.codec.text.grammar.Grammar;
 import shoal.codec.text.grammar.GrammarMatcher;
-import shoal.codec.gguf.GgufWriter;
-import shoal.codec.gguf.MetadataValue;
 import tools.jackson.databind.json.JsonMapper;
 
 /** A chat template with a vocabulary of single bytes, in which the template's tags are control tokens. */

@@ -11,8 +11,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.codec.SharedData;
-import shoal.codec.text.jinja.TemplateException;
 import shoal.codec.base.MalformedException;
+import shoal.codec.text.jinja.TemplateException;
 
 /** All that a client sends is in the prompt, or the request is refused. */
 class WholeConversationTest {

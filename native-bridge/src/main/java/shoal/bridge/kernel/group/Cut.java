@@ -2,9 +2,9 @@ package shoal.bridge.kernel.group;
 
 import java.util.ArrayList;
 import java.util.List;
+import shoal.codec.group.Division;
 import shoal.codec.group.RowShares;
 import shoal.codec.group.RowShares.Span;
-import shoal.codec.group.Division;
 
 /** Which member has which columns of a slot. The columns of a product are the rows of its matrix. */
 public sealed interface Cut {

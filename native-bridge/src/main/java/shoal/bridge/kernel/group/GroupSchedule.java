@@ -16,10 +16,10 @@ import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.OpUse;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.ProgramCut;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
-import shoal.bridge.kernel.ReductionOrder;
 import shoal.codec.base.Hash256;
 
 /**

@@ -20,9 +20,9 @@ import shoal.bridge.kernel.group.MeshException;
 import shoal.bridge.kernel.group.Step;
 import shoal.codec.base.Hash256;
 import shoal.codec.group.Balance;
-import shoal.codec.group.RowShares;
 import shoal.codec.group.Division;
 import shoal.codec.group.GroupFigures;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Serves;
 
 /**

@@ -18,8 +18,8 @@ import shoal.bridge.kernel.group.Step;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.group.RowShares;
 import shoal.codec.group.Division;
+import shoal.codec.group.RowShares;
 
 /** Computes one helper's rows, heads and experts of a stage, batch after batch, as the leader orders. It reads no other weights. */
 public final class HelperStage {
@@ -39,7 +39,12 @@ public final class HelperStage {
     private IntConsumer computed = _ -> {};
 
     HelperStage(
-            StageProgram program, RowShares deal, int rank, HostOperations operations, ComputePool pool, Offload offload) {
+            StageProgram program,
+            RowShares deal,
+            int rank,
+            HostOperations operations,
+            ComputePool pool,
+            Offload offload) {
         this.program = program;
         this.deal = deal;
         this.rank = rank;

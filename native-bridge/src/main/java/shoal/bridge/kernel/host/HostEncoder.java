@@ -9,8 +9,8 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.Op;
-import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.ReductionOrder;
+import shoal.bridge.kernel.StageBatch;
 
 /**
  * Products and full attention for an encoder over thousands of rows. Each thread takes a chunk of rows through a whole

@@ -12,8 +12,8 @@ import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.group.Cut;
 import shoal.bridge.kernel.group.Step;
-import shoal.codec.group.RowShares.Span;
 import shoal.codec.group.Division;
+import shoal.codec.group.RowShares.Span;
 
 /** Computes one member's part of the divided steps. */
 final class OwnPart {

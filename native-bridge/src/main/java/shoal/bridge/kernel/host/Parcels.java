@@ -9,8 +9,8 @@ import shoal.bridge.kernel.ActivationScale;
 import shoal.bridge.kernel.group.MeshException;
 import shoal.bridge.kernel.group.Packing;
 import shoal.bridge.kernel.group.Step;
-import shoal.codec.group.RowShares.Span;
 import shoal.codec.group.Division;
+import shoal.codec.group.RowShares.Span;
 
 /**
  * The messages of one exchange. After its head, a member's message has its experts' results, its columns of the slots that all need, and last those that only

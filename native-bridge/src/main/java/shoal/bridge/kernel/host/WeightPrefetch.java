@@ -4,8 +4,8 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.List;
 import shoal.bridge.kernel.group.Step;
-import shoal.codec.group.RowShares.Span;
 import shoal.codec.group.Division;
+import shoal.codec.group.RowShares.Span;
 
 /**
  * Begins the next matrix while an exchange is under way. A token's time goes into reading weights, and that needs none of the missing values,

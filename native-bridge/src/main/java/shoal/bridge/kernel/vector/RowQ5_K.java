@@ -59,7 +59,8 @@ final class RowQ5_K implements RowLoop {
                                 .sub(secondTops
                                         .lanewise(VectorOperators.LSHR, 1)
                                         .and((short) 16))
-                                .mul(ShortVector.fromArray(LEVELS, others, at + HostBuffer.BLOCK + ReductionOrder.LANES)))
+                                .mul(ShortVector.fromArray(
+                                        LEVELS, others, at + HostBuffer.BLOCK + ReductionOrder.LANES)))
                         .intoArray(products, to + BlockSums.PRODUCTS);
             }
         }

@@ -1,11 +1,10 @@
 package shoal.verticles.forecast;
 
-import shoal.codec.base.ContextLengths;
-
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteSize;
+import shoal.codec.base.ContextLengths;
 import shoal.verticles.hub.ModelCatalogue;
 import tools.jackson.databind.node.ObjectNode;
 

@@ -1,25 +1,24 @@
 package shoal.verticles.forecast;
 
-import shoal.codec.base.ContextLengths;
-
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import shoal.engine.generate.ContextMemory;
-import shoal.engine.arch.Architectures;
+import shoal.codec.base.ContextLengths;
 import shoal.codec.base.LayerRange;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.TensorInfo;
-import shoal.core.placement.CutCosts;
 import shoal.core.placement.ContextFitting;
+import shoal.core.placement.CutCosts;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.PlacementPlanner;
+import shoal.engine.arch.Architectures;
+import shoal.engine.generate.ContextMemory;
 import shoal.verticles.hub.ModelCatalogue;
 
 /**

@@ -1,7 +1,5 @@
 package shoal.verticles.api;
 
-import shoal.codec.wire.StopReason;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -34,17 +32,18 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.base.Endpoint;
 import shoal.codec.text.grammar.JsonSchemaGrammar;
 import shoal.codec.text.reply.ReplyEvent;
-import shoal.codec.base.Endpoint;
-import shoal.core.models.ModelFacts;
-import shoal.core.serving.ResumePoints;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.StopReason;
+import shoal.core.models.ModelFacts;
+import shoal.core.serving.ResumePoints;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.ApiMetrics;

@@ -1,7 +1,5 @@
 package shoal.verticles.api;
 
-import shoal.codec.wire.GenerationFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -21,6 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.text.reply.Continuation;
 import shoal.codec.text.reply.ReplyEvent;
 import shoal.codec.text.reply.ToolChoice;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.api.ScriptedCoordinator.Outcome;

@@ -1,7 +1,5 @@
 package shoal.verticles.api;
 
-import shoal.codec.wire.StopReason;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -22,14 +20,15 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.text.reply.ReplyEvent;
 import shoal.codec.base.Endpoint;
-import shoal.core.models.ModelFacts;
+import shoal.codec.text.reply.ReplyEvent;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.StopReason;
+import shoal.core.models.ModelFacts;
 import shoal.verticles.api.http.HttpResourceBudget;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;

@@ -1,7 +1,5 @@
 package shoal.verticles.demo;
 
-import shoal.codec.wire.GenerationFrame;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,11 +16,12 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.model.ModelFile;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertShare;
-import shoal.core.expert.ExpertSlots;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Sampling;
+import shoal.core.expert.ExpertSlots;
+import shoal.engine.model.ModelFile;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;

@@ -1,7 +1,5 @@
 package shoal.verticles.demo;
 
-import shoal.codec.wire.GenerationFrame;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,6 +12,7 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.environment.Environment;
@@ -244,6 +243,8 @@ public final class TogetherDemo {
 
     private GenerateClient.Answer ask(GenerateClient client, Endpoint coordinator, int tokens, Consumer<String> heard) {
         return client.generate(
-                List.of(coordinator), new GenerationFrame.Generate(options.prompt().text(), tokens, options.sampling()), heard);
+                List.of(coordinator),
+                new GenerationFrame.Generate(options.prompt().text(), tokens, options.sampling()),
+                heard);
     }
 }

@@ -20,6 +20,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.cpu.Throttle;
+import shoal.testkit.lab.Run;
 import shoal.verticles.cli.Main;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.Terminal;
@@ -29,7 +30,6 @@ import shoal.verticles.environment.Lifetime;
 import shoal.verticles.environment.LogSettings;
 import shoal.verticles.environment.Streams;
 import shoal.verticles.identity.LocalSecret;
-import shoal.testkit.lab.Run;
 import shoal.verticles.service.OwnProgram;
 
 /** One of Shoal's commands on threads of this JVM, with an environment of its own. To a test it looks like a process. */

@@ -18,12 +18,12 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import shoal.testkit.lab.Run;
+import shoal.testkit.lab.Switch;
 import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.environment.Lifetime;
-import shoal.testkit.lab.Run;
-import shoal.testkit.lab.Switch;
 
 /**
  * {@link Computer}s on which a test or a bench types Shoal's commands, with real arguments, QUIC, HTTP and disks. All that they have started

@@ -10,8 +10,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.hub.LocalHub;
 import shoal.testkit.lab.Run;
+import shoal.verticles.hub.LocalHub;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 

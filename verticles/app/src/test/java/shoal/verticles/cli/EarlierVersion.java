@@ -59,7 +59,6 @@ enum EarlierVersion {
         }
     }
 
-
     private String file(String name) {
         Path checkout = BrowserPrograms.installedByCi("release-" + commit);
         assumeTrue(

@@ -17,9 +17,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.kernel.ggml.GgmlFiles;
+import shoal.testkit.lab.Run;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
-import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 

@@ -1,7 +1,5 @@
 package shoal.verticles.cli;
 
-import shoal.codec.wire.GenerationFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -23,10 +21,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Sampling;
+import shoal.testkit.lab.Run;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.environment.Environment;
-import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 

@@ -13,15 +13,15 @@ import shoal.bridge.kernel.host.GroupLeader;
 import shoal.bridge.kernel.host.HelperStage;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.host.Offload;
-import shoal.engine.model.Batch;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.Stage;
-import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.group.RowShares;
 import shoal.codec.group.Serves;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.Batch;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageSettings;
 import shoal.verticles.mesh.MeshPort;
 
 /** A leader and a helper over real sockets, as a program that {@link GroupsIT} runs in a network namespace that drops packets. */

@@ -1,7 +1,5 @@
 package shoal.verticles.cli;
 
-import shoal.codec.wire.MembershipFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -29,20 +27,21 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
-import shoal.core.member.InvitationCode;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.core.member.InvitationCode;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.Namespaces;
+import shoal.testkit.lab.Run;
+import shoal.testkit.lab.UdpPath;
 import shoal.verticles.api.page.PageFiles;
 import shoal.verticles.bus.ClusteredEventBus;
 import shoal.verticles.config.Home;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
-import shoal.testkit.lab.Conditions;
-import shoal.testkit.lab.Namespaces;
-import shoal.testkit.lab.Run;
-import shoal.testkit.lab.UdpPath;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.peer.PeerAuthorizer;

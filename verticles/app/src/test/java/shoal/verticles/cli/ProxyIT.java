@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.verticles.identity.OpenSsl;
 import shoal.testkit.lab.Run;
+import shoal.verticles.identity.OpenSsl;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 

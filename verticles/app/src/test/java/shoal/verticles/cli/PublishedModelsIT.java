@@ -18,11 +18,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.testkit.lab.Run;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubUnavailableException;
 import shoal.verticles.hub.ModelCatalogue;
-import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 

@@ -21,10 +21,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import shoal.codec.gguf.Gguf;
+import shoal.engine.arch.Architectures;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.ModelKeys;
-import shoal.engine.arch.Architectures;
-import shoal.codec.gguf.Gguf;
 import shoal.verticles.testbed.Computer;
 import tools.jackson.databind.JsonNode;
 

@@ -1,7 +1,5 @@
 package shoal.verticles.cli;
 
-import shoal.codec.wire.GenerationFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -28,17 +26,18 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.engine.model.ModelFile;
-import shoal.engine.arch.Architectures;
-import shoal.codec.text.Tokenizers;
 import shoal.codec.base.Endpoint;
+import shoal.codec.text.Tokenizers;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.ModelFile;
+import shoal.testkit.lab.Run;
 import shoal.verticles.TinyModels;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
-import shoal.testkit.lab.Run;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.RoleMembership;
 import shoal.verticles.service.PidFile;

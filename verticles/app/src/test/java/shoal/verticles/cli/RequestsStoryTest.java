@@ -20,8 +20,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.TinyModels;
 import shoal.testkit.lab.Conditions;
+import shoal.verticles.TinyModels;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 

@@ -14,14 +14,14 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import shoal.engine.make.FileType;
-import shoal.engine.make.ModelWriter;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.make.FileType;
+import shoal.engine.make.ModelWriter;
 
 /**
  * Writes a Llama model of 65,536 positions that calls tools, so that clients are tested with nothing between them and the swarm.

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
 import shoal.core.dht.DhtKeys;
-import shoal.verticles.identity.ClusterSecret;
 import shoal.testkit.lab.Run;
+import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 

@@ -1,12 +1,11 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.ProxyFrame;
-
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ProxyFrame;
 import shoal.codec.wire.StreamKind;
 
 /** Asks a coordinator's HTTP server as another coordinator does for its client. Bodies are written with single quotes. */

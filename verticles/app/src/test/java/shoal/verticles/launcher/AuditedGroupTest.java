@@ -1,7 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.GenerationFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -19,12 +17,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
-import shoal.engine.model.ModelFile;
-import shoal.core.audit.Claim;
-import shoal.core.audit.SignedReceipt;
 import shoal.codec.base.MalformedException;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
+import shoal.core.audit.Claim;
+import shoal.core.audit.SignedReceipt;
+import shoal.engine.model.ModelFile;
 import shoal.verticles.cli.common.CommandFactory;
 import shoal.verticles.cli.swarm.VerifyCommand;
 import shoal.verticles.client.GenerateClient;
@@ -159,7 +158,8 @@ class AuditedGroupTest {
         var heard = new AtomicInteger();
         try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
             client.askForReceipts();
-            var request = new GenerationFrame.Generate("Once upon a time", tokens, WARM.withGrammar("root ::= [a-z ,.]{2000}"));
+            var request = new GenerationFrame.Generate(
+                    "Once upon a time", tokens, WARM.withGrammar("root ::= [a-z ,.]{2000}"));
             return client.generate(List.of(swarm.address("coordinator")), request, _ -> {
                         if (heard.incrementAndGet() == 8) {
                             afterEight.run();

@@ -1,9 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.GenerationFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -32,13 +28,15 @@ import picocli.CommandLine;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.StageBatch;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.Sampling;
 import shoal.core.audit.Receipt;
 import shoal.core.audit.SignedReceipt;
 import shoal.core.audit.Verdict;
-import shoal.codec.base.MalformedException;
-import shoal.codec.base.NodeId;
-import shoal.codec.wire.Role;
-import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.ProofMessage;
 import shoal.verticles.bus.StatusMessage;
@@ -274,7 +272,8 @@ class AuditedSwarmTest {
                 client.askForReceipts();
                 answer = client.generate(
                         List.of(swarm.address("coordinator")),
-                        new GenerationFrame.Generate("Once upon a time", 300, WARM.withGrammar("root ::= [a-z ,.]{2000}")),
+                        new GenerationFrame.Generate(
+                                "Once upon a time", 300, WARM.withGrammar("root ::= [a-z ,.]{2000}")),
                         _ -> {
                             if (heard.incrementAndGet() == 20) {
                                 swarm.end(dies);
@@ -343,7 +342,10 @@ class AuditedSwarmTest {
                 Map.of(swarm.id("one"), "one", swarm.id("other"), "other", swarm.id("spare"), "spare");
         var stages = new ArrayList<String>();
         try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
-            client.generate(List.of(swarm.address("coordinator")), new GenerationFrame.Generate("A", 1, Sampling.GREEDY), _ -> {})
+            client.generate(
+                            List.of(swarm.address("coordinator")),
+                            new GenerationFrame.Generate("A", 1, Sampling.GREEDY),
+                            _ -> {})
                     .stages()
                     .forEach(stage -> stages.add(names.get(stage.node())));
         }

@@ -1,7 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.ExpertFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -15,12 +13,13 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.expert.ExpertId;
+import shoal.codec.wire.ExpertFrame;
+import shoal.codec.wire.Role;
+import shoal.core.serving.Users;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomModel;
 import shoal.engine.make.Recipe;
-import shoal.codec.expert.ExpertId;
-import shoal.core.serving.Users;
-import shoal.codec.wire.Role;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -88,8 +87,9 @@ class GatekeeperSwarmTest {
             assertEquals(
                     List.of(new ExpertId(1, 2)),
                     swarm.received.get("node").stream()
-                            .flatMap(frame ->
-                                    frame instanceof ExpertFrame.ExpertWish wish ? wish.announced().stream() : Stream.empty())
+                            .flatMap(frame -> frame instanceof ExpertFrame.ExpertWish wish
+                                    ? wish.announced().stream()
+                                    : Stream.empty())
                             .toList());
             String metrics = send(HttpRequest.newBuilder(api.resolve("/metrics")));
             assertTrue(metrics.matches("(?s).*\nshoal_expert_misses_total\\{[^}]*} [1-9].*"), metrics);

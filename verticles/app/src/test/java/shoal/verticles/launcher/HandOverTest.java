@@ -1,7 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.BatchFrame;
-
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
@@ -9,6 +7,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 
@@ -30,7 +29,8 @@ class HandOverTest {
             swarm.log.awaitLine(swarm.id("far").toShortHex() + " stands by for layers 0-7");
             swarm.assertAnswers(30, Sampling.GREEDY, () -> {});
             assertTrue(swarm.received.get("far").stream()
-                    .noneMatch(frame -> frame instanceof BatchFrame.Activation || frame instanceof BatchFrame.TokenBatch));
+                    .noneMatch(
+                            frame -> frame instanceof BatchFrame.Activation || frame instanceof BatchFrame.TokenBatch));
             swarm.end("first");
             swarm.awaitReady("far");
             swarm.assertAnswers(10, Sampling.GREEDY, () -> {});

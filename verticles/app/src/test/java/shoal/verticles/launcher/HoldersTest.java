@@ -1,9 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.ExpertFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
@@ -34,7 +30,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.engine.model.ModelFile;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
@@ -43,11 +38,14 @@ import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ExpertFrame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.StreamKind;
+import shoal.engine.model.ModelFile;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.StageMessage;
 import shoal.verticles.bus.TransferMessage;

@@ -1,7 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.GenerationFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -26,6 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
@@ -95,7 +94,9 @@ class LastNodeTest {
         skipTo(stream, ": " + WAITS);
         try (var client = new GenerateClient(Environment.ofProcess(), ClusterSecret.read(plain), "test")) {
             Future<GenerateClient.Answer> answer = threads.submit(() -> client.generate(
-                    List.of(address(Role.COORDINATOR)), new GenerationFrame.Generate("Once", 3, Sampling.GREEDY), _ -> {}));
+                    List.of(address(Role.COORDINATOR)),
+                    new GenerationFrame.Generate("Once", 3, Sampling.GREEDY),
+                    _ -> {}));
             log.awaitLine(WAITS + ".*");
             assertEquals(429, complete(true).statusCode());
 

@@ -1,7 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.BatchFrame;
-
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.verticles.launcher.Interception.intercept;
 
@@ -15,6 +13,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.Kernels;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.Role;
 
 /** One step takes hundreds of times as long as those before it. */

@@ -1,7 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.BatchFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -24,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.Role;
 import shoal.verticles.trace.Collector;
 import shoal.verticles.trace.Collector.Received;

@@ -1,9 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.SessionToken;
-
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
@@ -12,9 +8,11 @@ import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SessionToken;
 
 /** What becomes of requests when the coordinator's own code throws. */
 @Timeout(180)
@@ -25,7 +23,8 @@ class OwnFaultsTest {
             swarm.start(Role.NODE, "node");
             swarm.start(Role.COORDINATOR, "coordinator", "coordinator.warmUpSeconds=0");
             swarm.awaitReady("node");
-            swarm.onSend = frame -> frame instanceof BatchFrame.TokensSampled result ? beyondTheVocabulary(result) : frame;
+            swarm.onSend =
+                    frame -> frame instanceof BatchFrame.TokensSampled result ? beyondTheVocabulary(result) : frame;
             String broken = swarm.http("/v1/completions", "{\"prompt\":\"Once\",\"max_tokens\":4}");
             assertTrue(broken.contains("the coordinator failed with"), broken);
 
@@ -41,8 +40,8 @@ class OwnFaultsTest {
                 result.microBatch(),
                 result.busyMicros(),
                 result.tokens().stream()
-                        .map(each -> new SessionToken(
-                                each.session(), each.position(), 1 << 20, 0, List.of(), each.state()))
+                        .map(each ->
+                                new SessionToken(each.session(), each.position(), 1 << 20, 0, List.of(), each.state()))
                         .toList(),
                 List.of());
     }

@@ -1,9 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.KvCacheFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -19,13 +15,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.LayerRange;
-import shoal.core.prefix.KvMessage;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameType;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.Slice;
+import shoal.core.prefix.KvMessage;
 
 /** Records every frame that strangers get while they compute the middle layers, stand by, and take over in the middle of an answer. */
 @Timeout(240)

@@ -1,7 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.GenerationFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import io.vertx.core.Future;
@@ -28,26 +26,27 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
-import shoal.engine.generate.LocalGenerator;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.StageSettings;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
+import shoal.engine.generate.LocalGenerator;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.StageSettings;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.UdpPath;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.ShippedProfile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
-import shoal.testkit.lab.Conditions;
-import shoal.testkit.lab.UdpPath;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;

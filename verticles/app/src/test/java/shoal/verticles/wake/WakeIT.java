@@ -23,10 +23,10 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.verticles.cli.Relaunch;
 import shoal.testkit.lab.Namespaces;
 import shoal.testkit.lab.Run;
 import shoal.testkit.lab.TestNamespaces;
+import shoal.verticles.cli.Relaunch;
 import shoal.verticles.store.ModelSplitter;
 
 /**

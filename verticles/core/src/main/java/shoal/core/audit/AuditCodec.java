@@ -1,7 +1,5 @@
 package shoal.core.audit;
 
-import shoal.codec.wire.BatchFrame;
-
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import org.jspecify.annotations.Nullable;
@@ -9,6 +7,7 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 

@@ -1,10 +1,9 @@
 package shoal.core.audit;
 
-import shoal.codec.wire.StageEntry;
-
 import java.util.LinkedHashMap;
 import java.util.random.RandomGenerator;
 import shoal.codec.base.Bounds;
+import shoal.codec.wire.StageEntry;
 
 /**
  * Draws which stages are recomputed at a checkpoint. Each has the same chance every time, so a stage never knows that

@@ -1,12 +1,11 @@
 package shoal.core.audit;
 
-import shoal.codec.wire.BatchFrame;
-
 import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.LayerRange;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.SamplingState;
 
 /** Reads and writes the fields that several of this package's records share. */

@@ -1,7 +1,5 @@
 package shoal.core.audit;
 
-import shoal.codec.wire.BatchFrame;
-
 import static shoal.codec.base.Bounds.requireRange;
 
 import java.nio.ByteBuffer;
@@ -10,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 

@@ -1,11 +1,10 @@
 package shoal.core.audit;
 
-import shoal.codec.wire.StopReason;
-
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.StateMachine;
+import shoal.codec.wire.StopReason;
 
 /**
  * Leads one answer through its checkpoints: when the stages must sign, which tokens the client may have, and where the answer is redone

@@ -1,13 +1,12 @@
 package shoal.core.audit;
 
-import shoal.codec.wire.BatchFrame;
-
 import static shoal.codec.base.Bounds.requireRange;
 
 import java.util.List;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Sampling;

@@ -1,7 +1,5 @@
 package shoal.core.audit;
 
-import shoal.codec.wire.BatchFrame;
-
 import static shoal.codec.base.Bounds.requireRange;
 
 import java.util.List;
@@ -12,9 +10,10 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.SamplingState;
 import shoal.core.member.Signed;
 import shoal.core.member.Signer;
-import shoal.codec.wire.SamplingState;
 
 /**
  * "These layers, given this input from position 0 on, give this output." A claim is true or false regardless of where

@@ -6,10 +6,10 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.NodeId;
-import shoal.core.member.Signed;
-import shoal.core.member.Signer;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.SignedRecord;
+import shoal.core.member.Signed;
+import shoal.core.member.Signer;
 
 /**
  * A node's signature, with the public key that its id is the hash of.

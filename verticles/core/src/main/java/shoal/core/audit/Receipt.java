@@ -1,9 +1,5 @@
 package shoal.core.audit;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.GenerationFrame;
-
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -12,11 +8,13 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.core.member.Signed;
-import shoal.core.member.Signer;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Sampling;
+import shoal.core.member.Signed;
+import shoal.core.member.Signer;
 
 /**
  * What a coordinator signs about one answer.

@@ -1,7 +1,5 @@
 package shoal.core.audit;
 
-import shoal.codec.wire.KvCacheFrame;
-
 import static shoal.codec.base.Bounds.requireRange;
 import static shoal.codec.base.Bounds.requireText;
 
@@ -12,6 +10,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.Varint;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.KvCacheFrame;
 
 /**
  * Everything beside its input that decides the bits of a stage's output.

@@ -1,7 +1,5 @@
 package shoal.core.audit;
 
-import shoal.codec.wire.SessionToken;
-
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -9,6 +7,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SessionToken;
 
 /**
  * What one stage took and gave for one sequence, position by position, as hash chains. Rows that replace earlier ones, as after a wrong

@@ -1,12 +1,11 @@
 package shoal.core.audit;
 
-import shoal.codec.wire.MembershipFrame;
-
 import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.MembershipFrame;
 
 /**
  * A coordinator has recomputed a signed claim and found it false. It holds only hashes, so it can be published.

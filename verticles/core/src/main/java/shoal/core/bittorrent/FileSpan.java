@@ -4,10 +4,10 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.stream.IntStream;
-import shoal.core.bittorrent.PeerMessage.Block;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.metainfo.TorrentInfo;
+import shoal.core.bittorrent.PeerMessage.Block;
 
 /**
  * Where a stored file lies in a torrent. The two may have different piece lengths, and in a v1 torrent of several files a file begins

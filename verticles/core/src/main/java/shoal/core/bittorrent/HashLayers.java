@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.stream.IntStream;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
-import shoal.core.bittorrent.PeerMessage.HashRange;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Pieces;
+import shoal.core.bittorrent.PeerMessage.HashRange;
 
 /** A file's hash tree from its piece layer up, for BEP 52's hash requests. */
 public final class HashLayers {

@@ -1,9 +1,5 @@
 package shoal.core.dht;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.DhtFrame;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -23,8 +19,10 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
+import shoal.codec.base.StateMachine;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ProviderRecord;
@@ -392,8 +390,10 @@ public final class Dht implements StateMachine<Dht.Input, Dht.Effect> {
             case DhtFrame.FindNode(Hash256 target) -> new DhtFrame.Nodes(closestFor(target, from));
             case DhtFrame.FindProviders(Hash256 key) ->
                 new DhtFrame.Providers(store.find(key, nowSeconds(), Frame.MAX_RECORDS, random), closestFor(key, from));
-            case DhtFrame.AddProvider(SignedRecord record) -> new DhtFrame.ProviderAdded(store.add(record, nowSeconds()));
-            case Frame other -> new ConnectionFrame.Refused(ErrorCode.UNSUPPORTED, "the DHT does not answer " + other.type());
+            case DhtFrame.AddProvider(SignedRecord record) ->
+                new DhtFrame.ProviderAdded(store.add(record, nowSeconds()));
+            case Frame other ->
+                new ConnectionFrame.Refused(ErrorCode.UNSUPPORTED, "the DHT does not answer " + other.type());
         };
     }
 

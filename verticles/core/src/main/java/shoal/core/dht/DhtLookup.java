@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.TreeMap;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
+import shoal.codec.base.StateMachine;
 
 /**
  * One iterative lookup (paper, section 2.3): asks the closest candidates, {@link #ALPHA} at a time, until the

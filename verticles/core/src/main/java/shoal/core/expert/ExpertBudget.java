@@ -1,9 +1,8 @@
 package shoal.core.expert;
 
-import shoal.codec.expert.ExpertRegistry;
-
 import java.util.List;
 import java.util.Locale;
+import shoal.codec.expert.ExpertRegistry;
 
 /** Decides how much of a node's memory the experts of its stages take. */
 public final class ExpertBudget {

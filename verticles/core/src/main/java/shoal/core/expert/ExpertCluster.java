@@ -1,12 +1,11 @@
 package shoal.core.expert;
 
-import shoal.codec.expert.ExpertId;
-
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import shoal.codec.base.Bounds;
+import shoal.codec.expert.ExpertId;
 
 /** Experts that are used together, and the words of the prompts that used them. */
 public final class ExpertCluster {

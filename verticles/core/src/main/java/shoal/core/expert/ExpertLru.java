@@ -1,7 +1,5 @@
 package shoal.core.expert;
 
-import shoal.codec.expert.ExpertId;
-
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
@@ -10,6 +8,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.expert.ExpertId;
 
 /**
  * Chooses the expert to evict: the least recently used one outside the hot set, which holds the experts with the most

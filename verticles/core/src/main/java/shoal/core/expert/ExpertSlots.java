@@ -1,11 +1,10 @@
 package shoal.core.expert;
 
-import shoal.codec.expert.ExpertRegistry;
-
 import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import shoal.codec.expert.ExpertRegistry;
 
 /**
  * Shares a memory limit out among experts of different sizes. A slot is reused for experts of one size, so that paging

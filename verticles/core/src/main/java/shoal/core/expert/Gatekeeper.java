@@ -1,7 +1,5 @@
 package shoal.core.expert;
 
-import shoal.codec.expert.ExpertId;
-
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -14,6 +12,7 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import shoal.codec.expert.ExpertId;
 
 /**
  * Reads a prompt and names the clusters of experts that it will probably need: by keyword rules, and where none matches

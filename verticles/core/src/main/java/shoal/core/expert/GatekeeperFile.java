@@ -1,7 +1,5 @@
 package shoal.core.expert;
 
-import shoal.codec.expert.ExpertId;
-
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -9,6 +7,7 @@ import java.util.TreeMap;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.MalformedException;
+import shoal.codec.expert.ExpertId;
 
 /** The bytes of trained clusters; docs/internals/FORMATS.md has the format. */
 public final class GatekeeperFile {

@@ -1,8 +1,7 @@
 package shoal.core.expert;
 
-import shoal.codec.expert.ExpertId;
-
 import java.util.List;
+import shoal.codec.expert.ExpertId;
 
 /**
  * Names a cluster for prompts that have one of its keywords.

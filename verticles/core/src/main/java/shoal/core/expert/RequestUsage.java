@@ -1,12 +1,11 @@
 package shoal.core.expert;
 
-import shoal.codec.expert.ExpertId;
-import shoal.codec.expert.ExpertRegistry;
-import shoal.codec.expert.ExpertUse;
-
 import java.util.List;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import shoal.codec.expert.ExpertId;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.expert.ExpertUse;
 
 /** What one request leaves for the gatekeeper: the hashes of its prompt's words, and which experts its tokens passed. */
 public final class RequestUsage {

@@ -1,7 +1,5 @@
 package shoal.core.failover;
 
-import shoal.codec.wire.JournalFrame;
-
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -11,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.JournalFrame;
 
 /**
  * The running and recently finished answers, token by token, which a standby coordinator needs to continue them. The

@@ -1,9 +1,5 @@
 package shoal.core.failover;
 
-import shoal.codec.wire.LeaseClaim;
-
-import shoal.codec.wire.LivenessFrame;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -17,8 +13,10 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
+import shoal.codec.base.StateMachine;
+import shoal.codec.wire.LeaseClaim;
+import shoal.codec.wire.LivenessFrame;
 import shoal.core.member.ControlPlane;
 
 /**
@@ -290,7 +288,8 @@ public final class LeaderElection implements StateMachine<LeaderElection.Input, 
             }
             case Input.Outranked(int theirs) -> outranked(Math.min(theirs, MAX_TERM));
             case Input.Found(NodeId node) -> witnesses.putIfAbsent(node, new Witness(false, null));
-            case Input.Reported(NodeId node, LivenessFrame.Lease lease) -> witnesses.put(node, new Witness(true, lease));
+            case Input.Reported(NodeId node, LivenessFrame.Lease lease) ->
+                witnesses.put(node, new Witness(true, lease));
             case Input.Woke(), Input.Tick() -> {}
         }
         if (state == State.LOOKING) {

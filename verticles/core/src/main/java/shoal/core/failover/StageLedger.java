@@ -1,7 +1,5 @@
 package shoal.core.failover;
 
-import shoal.codec.wire.BatchFrame;
-
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -9,6 +7,7 @@ import java.util.Map;
 import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Slice;
 

@@ -1,10 +1,5 @@
 package shoal.core.group;
 
-import shoal.codec.group.RowShares;
-import shoal.codec.group.Division;
-import shoal.codec.group.GroupFigures;
-import shoal.codec.group.GroupMessage;
-
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -17,6 +12,10 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.Division;
+import shoal.codec.group.GroupFigures;
+import shoal.codec.group.GroupMessage;
+import shoal.codec.group.RowShares;
 import shoal.core.group.GroupPlan.StageGroup;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.NodeSpeeds;

@@ -1,7 +1,5 @@
 package shoal.core.group;
 
-import shoal.codec.group.GroupMessage;
-
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collections;
@@ -10,6 +8,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.GroupMessage;
 
 /** The ways between nodes as {@link GroupMessage.Survey}s found them. Other traffic only ever adds to a way, so the best recent one counts. */
 public final class Distances {

@@ -1,11 +1,5 @@
 package shoal.core.group;
 
-import shoal.codec.group.Assignment;
-import shoal.codec.group.RowShares;
-import shoal.codec.group.Division;
-import shoal.codec.group.GroupFigures;
-import shoal.codec.group.GroupMessage;
-
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -19,6 +13,11 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.Assignment;
+import shoal.codec.group.Division;
+import shoal.codec.group.GroupFigures;
+import shoal.codec.group.GroupMessage;
+import shoal.codec.group.RowShares;
 
 /**
  * What running groups have shown of their helpers: which cannot be linked, which do much less than their share, and which gain nothing. A verdict expires,

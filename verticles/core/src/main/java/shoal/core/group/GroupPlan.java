@@ -1,10 +1,9 @@
 package shoal.core.group;
 
-import shoal.codec.group.RowShares;
-import shoal.codec.group.Serves;
-
 import java.util.List;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.RowShares;
+import shoal.codec.group.Serves;
 import shoal.core.placement.PlacementPlanner;
 
 /**

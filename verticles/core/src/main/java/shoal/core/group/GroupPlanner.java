@@ -1,7 +1,5 @@
 package shoal.core.group;
 
-import shoal.codec.group.Serves;
-
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -11,6 +9,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.Serves;
 import shoal.core.group.GroupPlan.StageGroup;
 import shoal.core.placement.NodeSpeeds;
 

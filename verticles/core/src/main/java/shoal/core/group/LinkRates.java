@@ -1,7 +1,5 @@
 package shoal.core.group;
 
-import shoal.codec.group.GroupMessage;
-
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collections;
@@ -11,6 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.GroupMessage;
 
 /**
  * What {@link Bursts} have found between nodes, and when they are sent again. An adapter's own rate says nothing of the Wi-Fi, the powerline or

@@ -1,10 +1,9 @@
 package shoal.core.group;
 
-import shoal.codec.group.RowShares;
-import shoal.codec.group.Division;
-import shoal.codec.group.Serves;
-
 import shoal.codec.base.LayerRange;
+import shoal.codec.group.Division;
+import shoal.codec.group.RowShares;
+import shoal.codec.group.Serves;
 
 /** What one token asks of a stage's group, and how finely that can be dealt out. */
 public record StageWork(LayerRange layers, Weights weights, Heads heads, Experts experts, Exchanges exchanges) {

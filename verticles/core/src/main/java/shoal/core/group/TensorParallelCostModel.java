@@ -1,8 +1,5 @@
 package shoal.core.group;
 
-import shoal.codec.group.RowShares;
-import shoal.codec.group.Division;
-
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -10,6 +7,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.ToDoubleFunction;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.Division;
+import shoal.codec.group.RowShares;
 import shoal.core.group.GroupPlan.StageGroup;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.NodeSpeeds;

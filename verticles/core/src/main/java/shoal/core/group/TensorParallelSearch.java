@@ -1,8 +1,5 @@
 package shoal.core.group;
 
-import shoal.codec.group.RowShares;
-import shoal.codec.group.Serves;
-
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -10,6 +7,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.RowShares;
+import shoal.codec.group.Serves;
 import shoal.core.group.GroupPlan.StageGroup;
 
 /**

@@ -1,8 +1,5 @@
 package shoal.core.group;
 
-import shoal.codec.group.RowShares;
-import shoal.codec.group.Serves;
-
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -11,6 +8,8 @@ import java.util.TreeMap;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.RowShares;
+import shoal.codec.group.Serves;
 import shoal.core.group.GroupPlan.StageGroup;
 
 /**

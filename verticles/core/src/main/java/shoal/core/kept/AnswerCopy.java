@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
+import shoal.codec.base.StateMachine;
 
 /**
  * One kept answer at one machine, which writes it or holds a copy. When the writer falls silent, a copy goes on from the tokens under a

@@ -1,9 +1,5 @@
 package shoal.core.kept;
 
-import shoal.codec.wire.ProxyFrame;
-
-import shoal.codec.wire.GenerationFrame;
-
 import java.nio.ByteBuffer;
 import java.util.Objects;
 import java.util.OptionalLong;
@@ -13,9 +9,11 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.NodeId;
-import shoal.core.member.Roster;
 import shoal.codec.wire.FrameDecoder;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Progress;
+import shoal.codec.wire.ProxyFrame;
+import shoal.core.member.Roster;
 
 /**
  * What one machine asks of another about a kept answer. docs/internals/PROTOCOL.md has the bytes.

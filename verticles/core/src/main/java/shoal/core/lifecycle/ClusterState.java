@@ -8,12 +8,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ModelPreset;
 import shoal.core.models.DiskReport;
+import shoal.core.models.DiskSurvey;
 import shoal.core.models.ModelFacts;
 import shoal.core.models.ModelList;
-import shoal.core.models.DiskSurvey;
 import shoal.core.models.SwarmModel;
-import shoal.codec.wire.ModelPreset;
 
 /**
  * The swarm at one moment, as one process knows it: who is there, which models exist, and who holds and serves them. {@link ModelLifecycle}
@@ -62,7 +62,8 @@ public record ClusterState(
                 list,
                 inventory.members().stream()
                         .map(member -> machines.get(member.id()) instanceof Seen seen
-                                ? new DiskSurvey.Seen(member, seen.presence == Presence.ON && seen.hasToldDisk, seen.disk)
+                                ? new DiskSurvey.Seen(
+                                        member, seen.presence == Presence.ON && seen.hasToldDisk, seen.disk)
                                 : new DiskSurvey.Seen(member, false, DiskReport.NONE))
                         .toList());
     }

@@ -9,8 +9,8 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.NodeId;
-import shoal.core.models.ModelFacts;
 import shoal.codec.wire.CoordinatorState;
+import shoal.core.models.ModelFacts;
 
 /**
  * What a coordinator says of its model.
@@ -29,7 +29,12 @@ public record CoordinatorStatus(
         String trouble,
         long gpuBytes) {
     public CoordinatorStatus(
-            NodeId coordinator, String file, @Nullable ModelFacts facts, CoordinatorState duty, boolean leads, String trouble) {
+            NodeId coordinator,
+            String file,
+            @Nullable ModelFacts facts,
+            CoordinatorState duty,
+            boolean leads,
+            String trouble) {
         this(coordinator, file, facts, duty, leads, trouble, 0);
     }
 
@@ -69,7 +74,8 @@ public record CoordinatorStatus(
         IntSupplier count = () -> (int) in.readVarint("a card's number", 0, Integer.MAX_VALUE);
         var coordinator = new NodeId(in.readHash("coordinator"));
         String file = text.get();
-        CoordinatorState duty = CoordinatorState.values()[(int) in.readVarint("duty", 0, CoordinatorState.values().length - 1)];
+        CoordinatorState duty =
+                CoordinatorState.values()[(int) in.readVarint("duty", 0, CoordinatorState.values().length - 1)];
         boolean leads = count.getAsInt() > 0;
         String trouble = text.get();
         ModelFacts facts = count.getAsInt() == 0

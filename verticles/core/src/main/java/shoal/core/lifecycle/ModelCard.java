@@ -4,9 +4,9 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 import shoal.codec.base.ModelName;
+import shoal.codec.wire.ModelPreset;
 import shoal.core.models.ModelFacts;
 import shoal.core.models.ModelList;
-import shoal.codec.wire.ModelPreset;
 
 /**
  * A model as clients see it, from the swarm's list and the word of its coordinators.

@@ -14,8 +14,8 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
+import shoal.codec.base.StateMachine;
 import shoal.core.member.ControlPlane;
 import shoal.core.member.Member;
 import shoal.core.models.DiskReport;
@@ -161,8 +161,9 @@ public final class ModelLifecycle implements StateMachine<LifecycleInput, Lifecy
     public ClusterState picture(long nowNanos) {
         Map<NodeId, ClusterState.Seen> machines = machines();
         List<String> order = List.copyOf(models.keySet());
-        Predicate<CoordinatorStatus> isOn = card -> !(machines.get(card.coordinator()) instanceof ClusterState.Seen seen)
-                || seen.presence() != ClusterState.Presence.OFF;
+        Predicate<CoordinatorStatus> isOn =
+                card -> !(machines.get(card.coordinator()) instanceof ClusterState.Seen seen)
+                        || seen.presence() != ClusterState.Presence.OFF;
         List<CoordinatorStatus> all = reports(nowNanos).cards().toList();
         Set<String> led = all.stream()
                 .filter(isOn.and(CoordinatorStatus::leads))

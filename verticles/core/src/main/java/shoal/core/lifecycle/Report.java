@@ -1,7 +1,5 @@
 package shoal.core.lifecycle;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
@@ -20,6 +18,7 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.MembershipFrame;
 
 /**
  * All that a machine tells the others, whole each time, so that any report makes up for the lost ones before it. Models go by their files.

@@ -14,9 +14,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
-import shoal.core.models.SwarmModel;
 import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ErrorCode;
+import shoal.core.models.SwarmModel;
 
 /** Decides from a {@link ClusterState} which model a request means, and where it goes. */
 public final class Routing {
@@ -64,7 +64,8 @@ public final class Routing {
         }
         boolean lacksLeader = cards.stream().noneMatch(CoordinatorStatus::leads);
         boolean isTakenOver = cards.stream()
-                .anyMatch(card -> card.duty() == CoordinatorState.TAKING_OVER || card.duty() == CoordinatorState.STANDING_BY && lacksLeader);
+                .anyMatch(card -> card.duty() == CoordinatorState.TAKING_OVER
+                        || card.duty() == CoordinatorState.STANDING_BY && lacksLeader);
         if (isTakenOver && waited.compareTo(TAKE_OVER) < 0) {
             return new Route.Wait();
         }

@@ -1,7 +1,5 @@
 package shoal.core.lifecycle;
 
-import shoal.codec.wire.FileEntry;
-
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -15,13 +13,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Right;
+import shoal.core.lifecycle.RequestStatus.Kind;
 import shoal.core.member.Member;
 import shoal.core.models.DiskReport;
 import shoal.core.models.ModelFacts;
 import shoal.core.models.Supply;
 import shoal.core.models.SwarmModel;
-import shoal.core.lifecycle.RequestStatus.Kind;
-import shoal.codec.wire.Right;
 
 /** Finds the one reason for which a model does not answer at present. */
 final class WaitDiagnosis {

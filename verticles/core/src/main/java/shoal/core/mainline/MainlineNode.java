@@ -13,9 +13,9 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Hash160;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.PeerAddress;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.Throttle;
 import shoal.codec.metainfo.Bencode;
 

@@ -1,7 +1,5 @@
 package shoal.core.member;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.nio.ByteBuffer;
 import java.util.Comparator;
 import java.util.Optional;
@@ -14,6 +12,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.Varint;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
 
 /**
  * One signed decision of a swarm's administrator. {@link Administration} says which of them count.

@@ -1,7 +1,5 @@
 package shoal.core.member;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -17,6 +15,7 @@ import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.Right;
 
 /**

@@ -1,7 +1,5 @@
 package shoal.core.member;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -17,6 +15,7 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.MembershipFrame;
 
 /**
  * What a person types to join: whose swarm it is, a secret ticket, and where to ask. The signed {@link Invitation} stays with the

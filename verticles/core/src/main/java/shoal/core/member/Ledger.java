@@ -1,7 +1,5 @@
 package shoal.core.member;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
@@ -15,6 +13,7 @@ import java.util.stream.Stream;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.Right;
 
 /** The invitations that an owner has given out, oldest first, and the machines that have used them. */

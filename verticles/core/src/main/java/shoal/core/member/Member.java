@@ -1,13 +1,12 @@
 package shoal.core.member;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.util.List;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.Right;
 
 /**

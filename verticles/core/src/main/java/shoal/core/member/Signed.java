@@ -1,7 +1,5 @@
 package shoal.core.member;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Locale;
@@ -12,6 +10,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.SignatureScheme;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.SignedRecord;
 
 /** Bytes with the key that signed them. The signature covers a purpose too, so that it cannot be used for another one. */

@@ -15,9 +15,9 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.Right;
 import shoal.core.member.Member;
 import shoal.core.swarm.Bitfield;
-import shoal.codec.wire.Right;
 
 /**
  * Who keeps which model, as a pure function of the members, their disks, who is on, and which models can be fetched again. Mirrors,
@@ -88,7 +88,8 @@ public final class CopyPlan {
     }
 
     public DiskSurvey survey() {
-        return new DiskSurvey(list, disks.values().stream().map(MemberDisk::seen).toList());
+        return new DiskSurvey(
+                list, disks.values().stream().map(MemberDisk::seen).toList());
     }
 
     // ------------------------------------------------------------------------------------------------ mirrors
@@ -261,7 +262,8 @@ public final class CopyPlan {
         boolean isAtHand = survey.isWhole(files, DiskSurvey.Seen::isOn);
         return disks.values().stream()
                 .filter(disk -> {
-                    Predicate<DiskSurvey.Seen> isOther = seen -> !seen.member().id().equals(disk.id());
+                    Predicate<DiskSurvey.Seen> isOther =
+                            seen -> !seen.member().id().equals(disk.id());
                     return isAtHand
                             ? disk.isOn() && mayHavePart(disk, files) && !survey.isWhole(files, isOther.and(lives))
                             : !survey.isWhole(files, isOther)

@@ -1,7 +1,5 @@
 package shoal.core.models;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.nio.ByteBuffer;
 import java.util.List;
 import shoal.codec.base.ByteCursor;
@@ -11,6 +9,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
 
 /** The messages by which a pull brings a model's layers to the machines that will compute them. */
 public sealed interface Delivery {

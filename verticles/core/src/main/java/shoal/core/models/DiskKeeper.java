@@ -15,8 +15,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Hash256;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.ModelName;
+import shoal.codec.base.StateMachine;
 
 /**
  * Keeps one machine's disk in step with the swarm's list. In each turn it looks at both, and hands out the chores that follow: it describes

@@ -1,7 +1,5 @@
 package shoal.core.models;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -13,6 +11,7 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.MembershipFrame;
 import shoal.core.member.Member;
 import shoal.core.member.Roster;
 
@@ -135,7 +134,8 @@ public record DiskMessage(
                     new Row(
                             states[(int) in.readVarint("state", 0, states.length - 1)],
                             in.readLong("off since"),
-                            readUpToAttachment(new ByteCursor(in.readSizedBytes("report", MembershipFrame.Models.MAX_BYTES)))));
+                            readUpToAttachment(
+                                    new ByteCursor(in.readSizedBytes("report", MembershipFrame.Models.MAX_BYTES)))));
         }
         return rows;
     }

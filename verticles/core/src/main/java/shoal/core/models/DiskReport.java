@@ -1,7 +1,5 @@
 package shoal.core.models;
 
-import shoal.codec.wire.PieceFrame;
-
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -9,6 +7,7 @@ import java.util.stream.Collectors;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.PieceFrame;
 import shoal.core.swarm.Bitfield;
 
 /**

@@ -11,9 +11,9 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.Right;
 import shoal.core.member.Member;
 import shoal.core.swarm.Bitfield;
-import shoal.codec.wire.Right;
 
 /** What the members have said of their disks, in the roster's order, and what follows from it. */
 public record DiskSurvey(ModelList list, List<Seen> machines) {

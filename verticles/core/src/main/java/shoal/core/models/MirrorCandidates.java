@@ -7,9 +7,9 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.Right;
 import shoal.core.member.ControlPlane;
 import shoal.core.member.Member;
-import shoal.codec.wire.Right;
 
 /** The members that may be mirrors, in the order that the roster alone gives them. The {@link CopyPlan} chooses among them. */
 public final class MirrorCandidates {

@@ -1,7 +1,5 @@
 package shoal.core.models;
 
-import shoal.codec.wire.FileEntry;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -13,8 +11,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Hash256;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
+import shoal.codec.base.StateMachine;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Overlays;
 
 /**

@@ -1,7 +1,5 @@
 package shoal.core.models;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -17,6 +15,7 @@ import java.util.stream.Stream;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.ModelName;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Right;
 

@@ -11,9 +11,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
+import shoal.codec.base.StateMachine;
 
 /**
  * The pulls of one machine. Of several members that begin the same pull, one goes on. A pull ends when the list has its result or a later

@@ -1,7 +1,5 @@
 package shoal.core.models;
 
-import shoal.codec.wire.FileEntry;
-
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
@@ -9,6 +7,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ModelName;
 import shoal.codec.gguf.SplitSet;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 

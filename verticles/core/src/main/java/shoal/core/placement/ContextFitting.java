@@ -1,13 +1,12 @@
 package shoal.core.placement;
 
-import shoal.codec.base.ContextLengths;
-
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ContextLengths;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.LayerWeights;
 
@@ -160,8 +159,9 @@ public final class ContextFitting {
             return best;
         }
         Cut finest = cuts.getLast();
-        Fit stored =
-                new ContextFitting(List.of(new Cut(finest.parts(), finest.question().keeping())), mixtures).place();
+        Fit stored = new ContextFitting(
+                        List.of(new Cut(finest.parts(), finest.question().keeping())), mixtures)
+                .place();
         return RebalancePolicy.isWorthFetching(best, stored) ? best : stored;
     }
 

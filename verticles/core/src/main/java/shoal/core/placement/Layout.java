@@ -25,7 +25,8 @@ import shoal.codec.base.NodeId;
  * @param among the nodes that the planner could use
  * @param revisions how many plans before it were for about the same load and the same nodes
  */
-public record Layout(List<LayerRange> cut, List<PipelineRoute> replicas, int requests, Set<NodeId> among, int revisions) {
+public record Layout(
+        List<LayerRange> cut, List<PipelineRoute> replicas, int requests, Set<NodeId> among, int revisions) {
     /** For a lone request, all other nodes are spares. */
     public static final Layout LONE = new Layout(List.of(), List.of(), 1, Set.of(), 0);
 
@@ -63,7 +64,8 @@ public record Layout(List<LayerRange> cut, List<PipelineRoute> replicas, int req
 
     private record Chain(List<Holding> stages, double nanos) {}
 
-    private static @Nullable PipelineRoute fastestChain(Set<Holding> free, int layers, ToDoubleFunction<Holding> nanos) {
+    private static @Nullable PipelineRoute fastestChain(
+            Set<Holding> free, int layers, ToDoubleFunction<Holding> nanos) {
         var from = new HashMap<Integer, Chain>(Map.of(layers, new Chain(List.of(), 0)));
         for (Holding first : free.stream()
                 .sorted(Comparator.comparing(Holding::layers).reversed().thenComparing(Holding::node))

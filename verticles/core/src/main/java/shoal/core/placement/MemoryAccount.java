@@ -1,10 +1,8 @@
 package shoal.core.placement;
 
-import shoal.core.scheduling.SnapshotPlan;
-
-import shoal.codec.base.ContextLengths;
-
 import java.util.List;
+import shoal.codec.base.ContextLengths;
+import shoal.core.scheduling.SnapshotPlan;
 
 /**
  * The one account of memory: what a model's stages need on a machine, and how long a context the rest holds. Forecasts, the planner,
@@ -13,13 +11,6 @@ import java.util.List;
  * @param bytes what the machine has for these stages
  */
 public record MemoryAccount(long bytes, List<Stage> stages) {
-
-
-
-
-
-
-
 
     /** What a machine's process takes beside layers and KV caches: the JVM, buffers of a pass, and the log of activations. */
     private static final long PROCESS_BYTES = 400_000_000;

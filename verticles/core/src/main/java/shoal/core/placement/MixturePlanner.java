@@ -17,8 +17,8 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertShare;
-import shoal.core.expert.ExpertSlots;
 import shoal.codec.gguf.LayerWeights;
+import shoal.core.expert.ExpertSlots;
 
 /**
  * Chooses how a mixture is placed: by layers with all experts in memory, by layers with some experts paged from the disks, or by experts,

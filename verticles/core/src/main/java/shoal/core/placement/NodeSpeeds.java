@@ -1,7 +1,5 @@
 package shoal.core.placement;
 
-import shoal.codec.wire.StageEntry;
-
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collections;
@@ -12,6 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.StageEntry;
 
 /**
  * The one table of how fast each node is with one model: for a step, for a token, and on its link. The nodes' probes give the first

@@ -10,8 +10,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.core.placement.PipelineSetupJob.Phase;
 import shoal.codec.wire.ErrorCode;
+import shoal.core.placement.PipelineSetupJob.Phase;
 
 /** The middle phases of a pipeline's set-up: makes room on the nodes of a planned route, and has them load their stages. */
 record PipelineLoadPhase(

@@ -46,7 +46,9 @@ record PipelineSetupOutcomes(
         ShardHolders now = layers.inventory().standing();
         layers.makeSpares();
         turn.effects()
-                .add(beforeSpares, new PlacementEffect.Use(way, layers.inventory().planned()));
+                .add(
+                        beforeSpares,
+                        new PlacementEffect.Use(way, layers.inventory().planned()));
         for (int shard = 0; shard < way.cut().size(); shard++) {
             List<NodeId> holders = now.holders().get(shard);
             for (NodeId spare : holders.subList(1, holders.size())) {

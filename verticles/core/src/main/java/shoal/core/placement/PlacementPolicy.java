@@ -1,7 +1,5 @@
 package shoal.core.placement;
 
-import shoal.codec.base.ContextLengths;
-
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -11,6 +9,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ContextLengths;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
@@ -93,7 +92,10 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
      * @param shares as {@link PlacementPolicy#shares}, whether the layers move or stay
      */
     public record Move(
-            @Nullable PipelineRoute better, int context, @Nullable Layout layout, Map<NodeId, ExpertShare> shares) {
+            @Nullable PipelineRoute better,
+            int context,
+            @Nullable Layout layout,
+            Map<NodeId, ExpertShare> shares) {
         /** The answer to the search with this ticket. */
         public PlacementInput.Planned planned(long ticket, long searchNanos) {
             return better == null
@@ -123,8 +125,9 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
                 ? best.plan()
                 : clearlyBetter(best, now);
         if (chosen != null) {
-            ContextFitting.Fit fit =
-                    chosen == best.plan() ? ContextFitting.evened(best) : new ContextFitting.Fit(best.cut(), chosen, best.mixture());
+            ContextFitting.Fit fit = chosen == best.plan()
+                    ? ContextFitting.evened(best)
+                    : new ContextFitting.Fit(best.cut(), chosen, best.mixture());
             return new Move(way(fit), fit.context(), Layout.LONE, shares(best.mixture()));
         }
         // Whole replicas stay for the next load, since they are spares too.
@@ -182,8 +185,8 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
                 .map(PlacementPlanner.Candidate::id)
                 .toList()
                 .containsAll(now.nodes());
-        boolean mustMove =
-                relievesOne(lone, now) || isPresent && RebalancePolicy.lengthensContext(question, lone.plan(), standing);
+        boolean mustMove = relievesOne(lone, now)
+                || isPresent && RebalancePolicy.lengthensContext(question, lone.plan(), standing);
         if (!isPresent && !mustMove) {
             return null;
         }

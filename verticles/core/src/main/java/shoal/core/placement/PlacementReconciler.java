@@ -16,11 +16,11 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
+import shoal.codec.base.StateMachine;
+import shoal.codec.wire.ErrorCode;
 import shoal.core.member.ControlPlane;
 import shoal.core.placement.PipelineSetupJob.Phase;
-import shoal.codec.wire.ErrorCode;
 
 /**
  * Brings the nodes to the plan, and keeps a pipeline up while they join, leave, die and pause. A {@link PipelineRoute} is a route through the nodes.

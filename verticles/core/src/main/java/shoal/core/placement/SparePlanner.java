@@ -1,7 +1,5 @@
 package shoal.core.placement;
 
-import shoal.codec.base.ContextLengths;
-
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
@@ -10,6 +8,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ContextLengths;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 
@@ -38,8 +37,7 @@ public record SparePlanner(ModelParts parts, List<LayerRange> cut) {
                 first = part + 1;
             }
         }
-        CutCosts costs =
-                question.cuts().withPositions(Math.min(question.cuts().positions(), ContextLengths.USUAL));
+        CutCosts costs = question.cuts().withPositions(Math.min(question.cuts().positions(), ContextLengths.USUAL));
         var planner = new SparePlanner(new ModelParts(ranges, question.partBytes(), costs, question.privacy()), runs);
         List<Member> idle = question.candidates().stream()
                 .filter(node -> node.pinned() == null && placed.stream().noneMatch(nodes -> nodes.contains(node.id())))
@@ -53,8 +51,8 @@ public record SparePlanner(ModelParts parts, List<LayerRange> cut) {
                                 .collect(Collectors.toSet()),
                         ""))
                 .toList();
-        var holders =
-                new ShardHolders(runs.stream().map(run -> placed.get(run.first())).toList());
+        var holders = new ShardHolders(
+                runs.stream().map(run -> placed.get(run.first())).toList());
         var reserves = new ArrayList<LayerRange>();
         // Each node first gets one run, so that it can replace one node as a whole.
         for (int most : new int[] {1, Integer.MAX_VALUE}) {
@@ -86,7 +84,11 @@ public record SparePlanner(ModelParts parts, List<LayerRange> cut) {
      * @param copies so many nodes are enough for a stage, with the one that computes it
      */
     public List<Holding> missing(
-            ShardHolders holders, Collection<LayerRange> reserves, List<Member> nodes, Set<Holding> failed, int copies) {
+            ShardHolders holders,
+            Collection<LayerRange> reserves,
+            List<Member> nodes,
+            Set<Holding> failed,
+            int copies) {
         if (holders.holders().stream().allMatch(each -> each.size() >= copies)) {
             return List.of();
         }

@@ -1,9 +1,5 @@
 package shoal.core.prefix;
 
-import shoal.codec.wire.KvCacheFrame;
-
-import shoal.codec.wire.GenerationFrame;
-
 import java.nio.ByteBuffer;
 import java.util.List;
 import shoal.codec.base.Bounds;
@@ -14,6 +10,8 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.KvCacheFrame;
 
 /** The messages about KV backups, and the progress of transfers. They share the frame of {@link PrefixMessage}. */
 public sealed interface KvMessage {
@@ -125,7 +123,8 @@ public sealed interface KvMessage {
     }
 
     static boolean isIn(Frame frame) {
-        return frame instanceof KvCacheFrame.Prefix(ByteBuffer message) && message.get(message.position()) >= FIRST_NUMBER;
+        return frame instanceof KvCacheFrame.Prefix(ByteBuffer message)
+                && message.get(message.position()) >= FIRST_NUMBER;
     }
 
     /** @throws MalformedException if the frame holds no such message */

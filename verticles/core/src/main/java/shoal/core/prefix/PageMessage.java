@@ -1,9 +1,5 @@
 package shoal.core.prefix;
 
-import shoal.codec.wire.KvCacheFrame;
-
-import shoal.codec.wire.GenerationFrame;
-
 import java.nio.ByteBuffer;
 import java.util.List;
 import shoal.codec.base.Bounds;
@@ -14,6 +10,8 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.KvCacheFrame;
 
 /** Copies KV pages between running stages. The coordinator has one node offer them and another append them, and never sees them itself. */
 public sealed interface PageMessage {
@@ -76,7 +74,8 @@ public sealed interface PageMessage {
     }
 
     static boolean isIn(Frame frame) {
-        return frame instanceof KvCacheFrame.Prefix(ByteBuffer message) && message.get(message.position()) >= FIRST_NUMBER;
+        return frame instanceof KvCacheFrame.Prefix(ByteBuffer message)
+                && message.get(message.position()) >= FIRST_NUMBER;
     }
 
     /** @throws MalformedException if the frame holds no such message */

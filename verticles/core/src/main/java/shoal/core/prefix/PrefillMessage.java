@@ -1,7 +1,5 @@
 package shoal.core.prefix;
 
-import shoal.codec.wire.KvCacheFrame;
-
 import java.nio.ByteBuffer;
 import java.util.List;
 import shoal.codec.base.Bounds;
@@ -10,6 +8,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.KvCacheFrame;
 
 /** One remote prefill, in this order: {@link Ask}, {@link Offer}, some probes, {@link Read}, then {@link Block}s. */
 public sealed interface PrefillMessage {

@@ -1,7 +1,5 @@
 package shoal.core.prefix;
 
-import shoal.codec.wire.KvCacheFrame;
-
 import java.nio.ByteBuffer;
 import java.util.List;
 import shoal.codec.base.Arithmetic;
@@ -14,6 +12,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.KvCacheFrame;
 
 /** What a coordinator asks a node about kept prefixes, and the node's answers. Prompts appear only as hashes. */
 public sealed interface PrefixMessage {

@@ -1,11 +1,9 @@
 package shoal.core.scheduling;
 
-
-import shoal.codec.wire.BatchFrame;
-
 import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.base.Epoch;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -58,8 +56,8 @@ final class BatchFrameBuilder {
         if (request.sampling().needsHistory() || !sequence.scores.areComplete()) {
             for (int from = 0; from < sequence.size(); from += BatchHead.MAX_TOKENS) {
                 int end = Math.min(sequence.size(), from + BatchHead.MAX_TOKENS);
-                to.add(new SchedulerEffect.Send(
-                        new BatchFrame.SequenceTokens(pipeline, epoch, 0, sequence.id(), from, sequence.tokens(from, end))));
+                to.add(new SchedulerEffect.Send(new BatchFrame.SequenceTokens(
+                        pipeline, epoch, 0, sequence.id(), from, sequence.tokens(from, end))));
             }
         }
     }
@@ -68,7 +66,8 @@ final class BatchFrameBuilder {
     void release(List<Long> sessions, int nextNumber, List<SchedulerEffect> to) {
         for (int from = 0; from < sessions.size(); from += BatchFrame.Release.MAX_SESSIONS) {
             int end = Math.min(sessions.size(), from + BatchFrame.Release.MAX_SESSIONS);
-            to.add(new SchedulerEffect.Release(new BatchFrame.Release(pipeline, nextNumber, sessions.subList(from, end))));
+            to.add(new SchedulerEffect.Release(
+                    new BatchFrame.Release(pipeline, nextNumber, sessions.subList(from, end))));
         }
     }
 }

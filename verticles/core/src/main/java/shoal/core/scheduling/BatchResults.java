@@ -1,38 +1,39 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.BatchFrame;
-import shoal.codec.wire.SessionToken;
-import shoal.codec.wire.StopReason;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.SessionToken;
 import shoal.codec.wire.Slice;
+import shoal.codec.wire.StopReason;
+
 /** Applies what the stages return of a micro-batch to its sequences: tokens, accepted drafts, replayed positions or a failure. */
 final class BatchResults {
-private final AdmittedSequences admitted;
-private final Generations generations;
-private final SpeculativeDecoding speculation;
-private int contextLength;
+    private final AdmittedSequences admitted;
+    private final Generations generations;
+    private final SpeculativeDecoding speculation;
+    private int contextLength;
 
     long replayed;
     long takenUp;
     long drafted;
     long accepted;
 
-BatchResults(AdmittedSequences admitted, Generations generations, SpeculativeDecoding speculation) {
-this.admitted = admitted;
-this.generations = generations;
-this.speculation = speculation;
-}
+    BatchResults(AdmittedSequences admitted, Generations generations, SpeculativeDecoding speculation) {
+        this.admitted = admitted;
+        this.generations = generations;
+        this.speculation = speculation;
+    }
 
-void setContextLength(int positions) {
-contextLength = positions;
-}
+    void setContextLength(int positions) {
+        contextLength = positions;
+    }
 
-void succeeded(MicroBatch batch, BatchFrame.TokensSampled result) {
+    void succeeded(MicroBatch batch, BatchFrame.TokensSampled result) {
         Map<Long, List<SessionToken>> sampled = new HashMap<>();
         for (SessionToken token : result.tokens()) {
             sampled.computeIfAbsent(token.session(), _ -> new ArrayList<>()).add(token);
@@ -53,10 +54,10 @@ void succeeded(MicroBatch batch, BatchFrame.TokensSampled result) {
             }
             isBack(sequence);
         }
-}
+    }
 
-/** @param asideUntilNanos how long a sequence may wait for its experts */
-void failed(MicroBatch batch, BatchFrame.StageFailed failure, long asideUntilNanos) {
+    /** @param asideUntilNanos how long a sequence may wait for its experts */
+    void failed(MicroBatch batch, BatchFrame.StageFailed failure, long asideUntilNanos) {
         Set<Long> named = Set.copyOf(failure.sessions());
         boolean setsBack =
                 failure.code() == ErrorCode.WAITING || batch.sequences.stream().anyMatch(sequence -> sequence.setBack);
@@ -72,8 +73,7 @@ void failed(MicroBatch batch, BatchFrame.StageFailed failure, long asideUntilNan
             sequence.setBack = setsBack;
             if (!sequence.over && !batch.runsAhead() && named.contains(slice.session()) && !followsSetback) {
                 switch (failure.code()) {
-                    case WAITING ->
-                        sequence.asideUntilNanos = asideUntilNanos;
+                    case WAITING -> sequence.asideUntilNanos = asideUntilNanos;
                     case NOT_FOUND, BUSY -> {
                         if (slice.copied()) {
                             sequence.withoutCopies(); // The whole log is replayed instead.
@@ -88,7 +88,7 @@ void failed(MicroBatch batch, BatchFrame.StageFailed failure, long asideUntilNan
             }
             isBack(sequence);
         }
-}
+    }
 
     /** Takes a speculative slice's result, which counts only if all earlier drafts have returned and were accepted. */
     private void ranAhead(MicroBatch batch, List<SessionToken> tokens) {
@@ -200,7 +200,8 @@ void failed(MicroBatch batch, BatchFrame.StageFailed failure, long asideUntilNan
 
     private void take(Sequence sequence, SessionToken sampled) {
         if (sequence.generated() == 0 && (sequence.cached > 0 || sequence.request.scorePrompt())) {
-            generations.news.add(new SchedulerEffect.PromptPrefilled(sequence.id(), sequence.cached, sequence.scores.all()));
+            generations.news.add(
+                    new SchedulerEffect.PromptPrefilled(sequence.id(), sequence.cached, sequence.scores.all()));
         }
         if (sequence.request.endTokens().contains(sampled.token())) {
             generations.finish(sequence, StopReason.EOS);
@@ -211,8 +212,8 @@ void failed(MicroBatch batch, BatchFrame.StageFailed failure, long asideUntilNan
         generations.news.add(new SchedulerEffect.Emit(
                 sequence.id(), sampled.token(), sampled.logProbability(), sampled.top(), sampled.state()));
         // A context that memory limits can grow again with other stages. One that is shorter than the pages cannot.
-        boolean isAtEnd = sequence.size() >= contextLength
-                && contextLength <= generations.room() - KvPagePool.PAGE_POSITIONS;
+        boolean isAtEnd =
+                sequence.size() >= contextLength && contextLength <= generations.room() - KvPagePool.PAGE_POSITIONS;
         if (sequence.generated() == sequence.request.maxTokens() || isAtEnd) {
             generations.finish(sequence, StopReason.LENGTH);
         }

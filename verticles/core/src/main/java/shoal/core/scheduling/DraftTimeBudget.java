@@ -1,8 +1,8 @@
 package shoal.core.scheduling;
 
 import java.util.List;
-import shoal.core.draft.StepCosts;
 import shoal.codec.wire.Slice;
+import shoal.core.draft.StepCosts;
 
 /**
  * Shares the time for speculative drafts among the running requests. Answers advance in lockstep, since no micro-batch overtakes

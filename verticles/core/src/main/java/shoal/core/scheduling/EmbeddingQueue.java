@@ -1,7 +1,5 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.EmbeddingFrame;
-
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.time.Duration;
@@ -15,6 +13,7 @@ import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.StateMachine;
+import shoal.codec.wire.EmbeddingFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.TextBatchHead;
 

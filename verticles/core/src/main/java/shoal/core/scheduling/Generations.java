@@ -1,12 +1,13 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.StopReason;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.StopReason;
+
 /** The generations that a {@link Scheduler} has accepted, and the ways in which they end. */
 final class Generations {
     final Map<Long, Sequence> sequences = new HashMap<>();
@@ -16,17 +17,17 @@ final class Generations {
     /** Effects for the clients. */
     final List<SchedulerEffect> news = new ArrayList<>();
 
-private final AdmittedSequences admitted;
+    private final AdmittedSequences admitted;
 
-Generations(AdmittedSequences admitted, Duration stall) {
-this.admitted = admitted;
-this.outgrown = new OversizedSequences(stall);
-}
+    Generations(AdmittedSequences admitted, Duration stall) {
+        this.admitted = admitted;
+        this.outgrown = new OversizedSequences(stall);
+    }
 
-/** The positions that one sequence can have if it is alone. */
-long room() {
-return (long) admitted.pool.capacity() * KvPagePool.PAGE_POSITIONS;
-}
+    /** The positions that one sequence can have if it is alone. */
+    long room() {
+        return (long) admitted.pool.capacity() * KvPagePool.PAGE_POSITIONS;
+    }
 
     void finish(Sequence sequence, StopReason reason) {
         sequence.whole = true;

@@ -1,6 +1,5 @@
 package shoal.core.scheduling;
 
-
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Slice;

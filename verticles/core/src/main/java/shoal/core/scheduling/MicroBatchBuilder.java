@@ -1,7 +1,5 @@
 package shoal.core.scheduling;
 
-import shoal.core.placement.PipelineSpeed;
-
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -14,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Slice;
+import shoal.core.placement.PipelineSpeed;
 
 /**
  * Forms micro-batches of similar length from the ready work. Decode tokens come first, divided evenly among the

@@ -1,6 +1,5 @@
 package shoal.core.scheduling;
 
-
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

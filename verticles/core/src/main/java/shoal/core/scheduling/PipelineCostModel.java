@@ -1,16 +1,14 @@
 package shoal.core.scheduling;
 
-import shoal.core.placement.NodeSpeeds;
-import shoal.core.placement.PipelineSpeed;
-
-import shoal.codec.wire.StageEntry;
-
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.StageEntry;
+import shoal.core.placement.NodeSpeeds;
+import shoal.core.placement.PipelineSpeed;
 
 /**
  * Models the cost of a micro-batch in each stage and in the slowest one, and the least time spent on the links between

@@ -2,6 +2,7 @@ package shoal.core.scheduling;
 
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+
 /**
  * How far the stages are with a prompt.
  *

@@ -1,9 +1,8 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.SessionToken;
-
 import java.util.ArrayList;
 import java.util.List;
+import shoal.codec.wire.SessionToken;
 
 /**
  * The log probabilities of a prompt's tokens, from the second on, as far as the last stage has reported them. They

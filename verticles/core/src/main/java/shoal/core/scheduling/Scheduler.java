@@ -1,15 +1,5 @@
 package shoal.core.scheduling;
 
-import shoal.core.placement.NodeSpeeds;
-import shoal.core.placement.StageLoad;
-
-import shoal.codec.wire.BatchFrame;
-
-
-import shoal.codec.wire.StopReason;
-
-
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -25,12 +15,16 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.StateMachine;
 import shoal.codec.base.TimeLeft;
-import shoal.core.draft.Proposal;
-import shoal.core.draft.Proposer;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
+import shoal.codec.wire.StopReason;
+import shoal.core.draft.Proposal;
+import shoal.core.draft.Proposer;
+import shoal.core.placement.NodeSpeeds;
+import shoal.core.placement.StageLoad;
 
 /**
  * Schedules all generations of one model over its pipeline, by continuous batching (iteration-level scheduling: Yu et
@@ -50,20 +44,8 @@ public final class Scheduler implements StateMachine<SchedulerInput, SchedulerEf
     /** The session id of the canary, the token that tests a new pipeline. */
     static final long CANARY = 0;
 
-
-
-
-
-
-
-
-
-
-
     /** The most micro-batches that are sent before the canary has returned. */
     private static final int MAX_AHEAD = 32;
-
-
 
     /**
      * The limits of one model's scheduling.
@@ -76,16 +58,8 @@ public final class Scheduler implements StateMachine<SchedulerInput, SchedulerEf
      */
     public record Settings(int canaryToken, int maxActive, int maxQueued, int maxKept, Duration stall) {}
 
-
-
-
-
     /** A prompt leaves an earlier one, of so many tokens, at this position. */
     public record Divergence(int position, int earlierTokens) {}
-
-
-
-
 
     private enum State {
         DOWN,
@@ -101,19 +75,15 @@ public final class Scheduler implements StateMachine<SchedulerInput, SchedulerEf
     private final SpeculativeDecoding speculation;
     private final FairSharePreemption precedence;
     private final Generations generations;
-private final BatchResults results;
-private final StepTimeouts timeouts;
-private final SchedulerLoadView workload;
+    private final BatchResults results;
+    private final StepTimeouts timeouts;
+    private final SchedulerLoadView workload;
     private final StageLoad load = new StageLoad();
 
     private final Map<Integer, MicroBatch> underWay = new LinkedHashMap<>();
 
-
-
     /** Effects for the stages. They go first, because the stages are waiting. */
     private final List<SchedulerEffect> effects = new ArrayList<>();
-
-
 
     private final HopTimes hops = new HopTimes();
     private State state = State.DOWN;
@@ -128,10 +98,6 @@ private final SchedulerLoadView workload;
     private long patienceUntilNanos = Long.MAX_VALUE;
     private BooleanSupplier pages = () -> false;
 
-
-
-
-
     /**
      * @param pipeline the pipeline's id in frames
      * @param drafting a source of draft tokens
@@ -144,9 +110,9 @@ private final SchedulerLoadView workload;
         this.batchBuilder = new MicroBatchBuilder(admitted, cost, speculation);
         this.precedence = new FairSharePreemption(admitted);
         this.generations = new Generations(admitted, settings.stall());
-this.results = new BatchResults(admitted, generations, speculation);
-this.timeouts = new StepTimeouts(cost, settings.stall());
-this.workload = new SchedulerLoadView(admitted, generations.sequences, cost, this::sequenceOf);
+        this.results = new BatchResults(admitted, generations, speculation);
+        this.timeouts = new StepTimeouts(cost, settings.stall());
+        this.workload = new SchedulerLoadView(admitted, generations.sequences, cost, this::sequenceOf);
     }
 
     /**
@@ -244,8 +210,8 @@ this.workload = new SchedulerLoadView(admitted, generations.sequences, cost, thi
 
     /** Where a user's prompt leaves the most similar one in the prefix cache; null if it continues that, or there is none. */
     public @Nullable Divergence divergence(String user, List<Integer> prompt) {
-        return admitted.divergence(sequenceOf(
-                new SchedulerRequest(1, prompt, prompt.size(), SamplingState.START, 1, Set.of(), Sampling.GREEDY, 0, user)));
+        return admitted.divergence(sequenceOf(new SchedulerRequest(
+                1, prompt, prompt.size(), SamplingState.START, 1, Set.of(), Sampling.GREEDY, 0, user)));
     }
 
     /** Returns the number of running and queued generations. */
@@ -357,7 +323,8 @@ this.workload = new SchedulerLoadView(admitted, generations.sequences, cost, thi
         switch (input) {
             case SchedulerInput.Submit(SchedulerRequest request) -> submit(request, false, false, nowNanos);
             case SchedulerInput.SubmitTranscribed(SchedulerRequest request) -> submit(request, true, false, nowNanos);
-            case SchedulerInput.TakeOver(SchedulerRequest request, boolean transcribed) -> submit(request, transcribed, true, nowNanos);
+            case SchedulerInput.TakeOver(SchedulerRequest request, boolean transcribed) ->
+                submit(request, transcribed, true, nowNanos);
             case SchedulerInput.Advanced() -> advanced(nowNanos);
             case SchedulerInput.Computing() -> computing(nowNanos);
             case SchedulerInput.DropKept() -> admitted.dropKept(_ -> true);
@@ -467,12 +434,6 @@ this.workload = new SchedulerLoadView(admitted, generations.sequences, cost, thi
         }
     }
 
-
-
-
-
-
-
     // --------------------------------------------------------------------------------------------- stages
 
     private void lost(String message, long nowNanos) {
@@ -543,7 +504,7 @@ this.workload = new SchedulerLoadView(admitted, generations.sequences, cost, thi
         cost.forgetLinks();
 
         traits = ready.traits();
-results.setContextLength(traits.contextLength());
+        results.setContextLength(traits.contextLength());
 
         admitted.pool.setCapacity(ready.pages(), ready.traits().rooms());
 
@@ -613,7 +574,8 @@ results.setContextLength(traits.contextLength());
             if (nowNanos >= batch.deadlineNanos && now != null) {
                 batch.deadlineNanos = Long.MAX_VALUE;
                 long millis = (nowNanos - batch.sentNanos) / 1_000_000;
-                generations.news.add(new SchedulerEffect.Trouble(now, "a step did not come back within " + millis + " ms"));
+                generations.news.add(
+                        new SchedulerEffect.Trouble(now, "a step did not come back within " + millis + " ms"));
             }
         }
     }
@@ -637,12 +599,8 @@ results.setContextLength(traits.contextLength());
             return;
         }
         learn(batch, result, nowNanos);
-results.succeeded(batch, result);
+        results.succeeded(batch, result);
     }
-
-
-
-
 
     private void learn(MicroBatch batch, BatchFrame.TokensSampled result, long nowNanos) {
         if (batch.refill != null || result.busyMicros().size() != stages) {
@@ -663,16 +621,6 @@ results.succeeded(batch, result);
         load.add(batch.tokens, depth, batch.scores(), result.busyMicros());
     }
 
-
-
-
-
-
-
-
-
-
-
     private void failed(BatchFrame.StageFailed failure, long nowNanos) {
         Epoch now = epoch;
         if (now == null || !failure.epoch().equals(now) || state == State.DOWN) {
@@ -690,10 +638,8 @@ results.succeeded(batch, result);
             generations.news.add(new SchedulerEffect.Trouble(now, failure.message()));
             return;
         }
-results.failed(batch, failure, nowNanos + settings.stall().toNanos());
+        results.failed(batch, failure, nowNanos + settings.stall().toNanos());
     }
-
-
 
     // ---------------------------------------------------------------------------------------------- dispatch
 
@@ -755,20 +701,16 @@ results.failed(batch, failure, nowNanos + settings.stall().toNanos());
 
     /** The positions that one sequence can have if it is alone. */
     public long room() {
-return generations.room();
-}
-
-
-
-
-
-
+        return generations.room();
+    }
 
     private void dispatch(Epoch now, long nowNanos) {
         List<Slice> slices = batchBuilder.slices();
         long linkBytes = (long) traits.rowBytes() * (stages - 1);
-long patience = state == State.TRYING ? timeouts.untriedNanos(slices, linkBytes) : timeouts.nanos(slices, linkBytes, stages + underWay.size(), pages.getAsBoolean());
-MicroBatch batch = batchBuilder.batch(nextNumber++, nowNanos, patience);
+        long patience = state == State.TRYING
+                ? timeouts.untriedNanos(slices, linkBytes)
+                : timeouts.nanos(slices, linkBytes, stages + underWay.size(), pages.getAsBoolean());
+        MicroBatch batch = batchBuilder.batch(nextNumber++, nowNanos, patience);
         batch.alone = underWay.isEmpty();
         speculation.sent(batch);
         for (MicroBatch ahead : underWay.values()) {
@@ -799,8 +741,6 @@ MicroBatch batch = batchBuilder.batch(nextNumber++, nowNanos, patience);
             frameBuilder.tell(sequence, now, effects);
         }
     }
-
-
 
     /** @param somePages whether a stage pages experts, so that a step may wait for their holders */
     public void withPaging(BooleanSupplier somePages) {

@@ -1,15 +1,16 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.BatchFrame;
-import shoal.codec.wire.SessionToken;
-import shoal.codec.wire.StopReason;
 import java.util.List;
 import shoal.codec.base.Epoch;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SessionToken;
+import shoal.codec.wire.StopReason;
 import shoal.codec.wire.TokenLogprob;
+
 /** What the {@link Scheduler} asks of its driver. */
 public sealed interface SchedulerEffect {
     /** Send work or sampling parameters to the first stage. */

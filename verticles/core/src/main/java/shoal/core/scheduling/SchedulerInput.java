@@ -1,11 +1,12 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.BatchFrame;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import shoal.codec.base.Epoch;
+import shoal.codec.wire.BatchFrame;
 import shoal.core.draft.Proposal;
+
 /** An event for the {@link Scheduler}. */
 public sealed interface SchedulerInput {
     record Submit(SchedulerRequest request) implements SchedulerInput {}

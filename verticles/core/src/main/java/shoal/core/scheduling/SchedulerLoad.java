@@ -1,13 +1,11 @@
 package shoal.core.scheduling;
 
-import shoal.core.placement.NodeSpeeds;
-import shoal.core.placement.PipelineSpeed;
-
-import shoal.codec.wire.StageEntry;
-
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.StageEntry;
+import shoal.core.placement.NodeSpeeds;
+import shoal.core.placement.PipelineSpeed;
 
 /** A scheduler's load, as the balancing of requests among replicas sees it. */
 public interface SchedulerLoad {

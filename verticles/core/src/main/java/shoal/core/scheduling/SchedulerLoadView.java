@@ -1,15 +1,13 @@
 package shoal.core.scheduling;
 
-import shoal.core.placement.NodeSpeeds;
-import shoal.core.placement.PipelineSpeed;
-
-import shoal.codec.wire.StageEntry;
-
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.StageEntry;
+import shoal.core.placement.NodeSpeeds;
+import shoal.core.placement.PipelineSpeed;
 
 /** Reads a scheduler's {@link SchedulerLoad} from its table of sequences. */
 final class SchedulerLoadView implements SchedulerLoad {

@@ -1,13 +1,15 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.BatchFrame;
-import shoal.codec.wire.GenerationFrame;
 import static shoal.codec.base.Bounds.requireRange;
+
 import java.util.List;
 import java.util.Set;
 import shoal.codec.base.PictureSpan;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+
 /**
  * One generation.
  *

@@ -1,8 +1,5 @@
 package shoal.core.scheduling;
 
-
-import shoal.codec.base.ContextLengths;
-
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -13,9 +10,10 @@ import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ContextLengths;
 import shoal.codec.base.PictureSpan;
-import shoal.core.draft.Draft;
 import shoal.codec.wire.SamplingState;
+import shoal.core.draft.Draft;
 
 /**
  * One sequence as the {@link Scheduler} sees it: its token ids, which are the source of truth, and the stages' progress

@@ -1,19 +1,18 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.DraftedTokens;
-
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.DraftedTokens;
+import shoal.codec.wire.Slice;
 import shoal.core.draft.DraftPolicy;
 import shoal.core.draft.LinkCost;
 import shoal.core.draft.Proposal;
 import shoal.core.draft.Proposer;
 import shoal.core.draft.StepCosts;
-import shoal.codec.wire.Slice;
 
 /** Applies the {@link DraftPolicy} to a scheduler's sequences: it puts the policy's questions to the driver, and drafts into slices. */
 final class SpeculativeDecoding {

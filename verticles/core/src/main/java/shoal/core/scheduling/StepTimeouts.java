@@ -3,6 +3,7 @@ package shoal.core.scheduling;
 import java.time.Duration;
 import java.util.List;
 import shoal.codec.wire.Slice;
+
 /** How long a micro-batch may be away before its stages count as stuck. */
 final class StepTimeouts {
     /** A micro-batch is overdue after this multiple of its expected time. */
@@ -22,34 +23,37 @@ final class StepTimeouts {
      */
     private static final double DEPTH_OF_DOUBLING = 256;
 
-private final PipelineCostModel cost;
-private final long stallNanos;
+    private final PipelineCostModel cost;
+    private final long stallNanos;
 
-StepTimeouts(PipelineCostModel cost, Duration stall) {
-this.cost = cost;
-this.stallNanos = stall.toNanos();
-}
+    StepTimeouts(PipelineCostModel cost, Duration stall) {
+        this.cost = cost;
+        this.stallNanos = stall.toNanos();
+    }
 
-/** For stages that have not computed yet. @param linkBytes what one token sends over all links */
-long untriedNanos(List<Slice> slices, long linkBytes) {
-return stallNanos + SLOWEST_LINK_NANOS_PER_BYTE * tokens(slices) * linkBytes;
-}
+    /** For stages that have not computed yet. @param linkBytes what one token sends over all links */
+    long untriedNanos(List<Slice> slices, long linkBytes) {
+        return stallNanos + SLOWEST_LINK_NANOS_PER_BYTE * tokens(slices) * linkBytes;
+    }
 
-/**
- * @param passes the stages, and the micro-batches that are ahead of this one
- * @param pagesExperts whether a step may wait for the holders of experts
- */
-long nanos(List<Slice> slices, long linkBytes, int passes, boolean pagesExperts) {
-if (!cost.isKnown()) {
-return untriedNanos(slices, linkBytes);
-}
-int tokens = tokens(slices);
-double nanos = PATIENCE * 1000 * (cost.micros(tokens) * passes + cost.betweenMicros());
-double forDepth = Math.min(stallNanos, nanos * MicroBatch.depth(slices) / DEPTH_OF_DOUBLING);
-return LEAST_PATIENCE_NANOS + SLOWEST_LINK_NANOS_PER_BYTE * tokens * linkBytes + (long) (nanos + forDepth) + (pagesExperts ? EXPERT_PATIENCE_NANOS : 0);
-}
+    /**
+     * @param passes the stages, and the micro-batches that are ahead of this one
+     * @param pagesExperts whether a step may wait for the holders of experts
+     */
+    long nanos(List<Slice> slices, long linkBytes, int passes, boolean pagesExperts) {
+        if (!cost.isKnown()) {
+            return untriedNanos(slices, linkBytes);
+        }
+        int tokens = tokens(slices);
+        double nanos = PATIENCE * 1000 * (cost.micros(tokens) * passes + cost.betweenMicros());
+        double forDepth = Math.min(stallNanos, nanos * MicroBatch.depth(slices) / DEPTH_OF_DOUBLING);
+        return LEAST_PATIENCE_NANOS
+                + SLOWEST_LINK_NANOS_PER_BYTE * tokens * linkBytes
+                + (long) (nanos + forDepth)
+                + (pagesExperts ? EXPERT_PATIENCE_NANOS : 0);
+    }
 
-private static int tokens(List<Slice> slices) {
-return slices.stream().mapToInt(Slice::tokenCount).sum();
-}
+    private static int tokens(List<Slice> slices) {
+        return slices.stream().mapToInt(Slice::tokenCount).sum();
+    }
 }

@@ -1,15 +1,5 @@
 package shoal.core.serving;
 
-import shoal.core.scheduling.SchedulerInput;
-
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.ExpertFrame;
-
-import shoal.codec.wire.KvCacheFrame;
-
-import shoal.codec.wire.EmbeddingFrame;
-
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -32,13 +22,18 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.metainfo.ModelManifest;
-import shoal.core.scheduling.CopiedPages;
-import shoal.core.scheduling.StageTraits;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.EmbeddingFrame;
+import shoal.codec.wire.ExpertFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FromStage;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Slice;
+import shoal.core.scheduling.CopiedPages;
+import shoal.core.scheduling.SchedulerInput;
+import shoal.core.scheduling.StageTraits;
 
 /**
  * The pipeline that an engine has in use, the tasks that make nodes its stages, and who may send what. The stages of earlier
@@ -305,7 +300,8 @@ final class ActivePipeline {
                 result.tokens().isEmpty() && result.guesses().isEmpty()
                         ? now.runsOn(sender)
                         : now.node(last).equals(sender);
-            case BatchFrame.Barrier _, EmbeddingFrame.Embedded _ -> now.node(last).equals(sender);
+            case BatchFrame.Barrier _, EmbeddingFrame.Embedded _ ->
+                now.node(last).equals(sender);
             case ExpertFrame.ExpertReport report ->
                 report.stage() <= last && now.node(report.stage()).equals(sender);
             case BatchFrame.StageFailed _, EmbeddingFrame.EmbedFailed _, BatchFrame.Computing _ -> now.runsOn(sender);

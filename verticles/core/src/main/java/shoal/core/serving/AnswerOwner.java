@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
+import shoal.codec.base.StateMachine;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.Progress;
@@ -267,7 +267,9 @@ public final class AnswerOwner<M> implements StateMachine<AnswerOwner.Input<M>, 
     private boolean wouldMoveTo(CoordinatorState offered) {
         Long since = asked.get(current);
         boolean isSilent = current == null || duty == null || since != null && nowNanos - since >= REPLY_NANOS;
-        return isSilent ? offered.takesRequests() : offered == CoordinatorState.SERVING && duty != CoordinatorState.SERVING;
+        return isSilent
+                ? offered.takesRequests()
+                : offered == CoordinatorState.SERVING && duty != CoordinatorState.SERVING;
     }
 
     private void replied(Input.Replied<M> reply) {

@@ -1,7 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.StopReason;
-
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -10,14 +8,15 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.core.audit.Checkpoints;
-import shoal.core.audit.Receipt;
 import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.StopReason;
+import shoal.core.audit.Checkpoints;
+import shoal.core.audit.Receipt;
 
 /**
  * The audit of one answer. {@link Checkpoints} decides when the stages sign, which tokens the client may have, and where a redo begins.
@@ -222,9 +221,7 @@ final class AuditTrail {
             case Checkpoints.Effect.Finish(StopReason reason, int count) -> {
                 tellPromptPrefilled();
                 course.finish(
-                        row,
-                        reason,
-                        row.has(RequestFeature.RECEIPT) ? receipt(count, reason == StopReason.EOS) : null);
+                        row, reason, row.has(RequestFeature.RECEIPT) ? receipt(count, reason == StopReason.EOS) : null);
             }
             case Checkpoints.Effect.Fail(String message) -> course.fail(row, ErrorCode.INTERNAL, message);
         }

@@ -2,8 +2,8 @@ package shoal.core.serving;
 
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import shoal.core.audit.SignedClaim;
 import shoal.codec.base.NodeId;
+import shoal.core.audit.SignedClaim;
 
 /** What came of an {@link EngineEffect.Check}. */
 public sealed interface CheckOutcome {

@@ -1,13 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.StageEntry;
-
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.LivenessFrame;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -24,30 +16,34 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.core.member.ControlPlane;
-import shoal.core.models.ModelFacts;
-import shoal.core.placement.Holding;
-import shoal.core.failover.Journal;
-import shoal.core.placement.Layout;
-import shoal.core.failover.Liveness;
-import shoal.core.placement.Member;
-import shoal.core.placement.PlacementReconciler;
-import shoal.core.placement.Situation;
-import shoal.core.failover.LeaderElection;
-import shoal.core.placement.PlacementEffect;
-import shoal.core.placement.PlacementInput;
-import shoal.core.placement.PipelineRoute;
-import shoal.core.lifecycle.CoordinatorStatus;
-import shoal.core.lifecycle.Runner;
+import shoal.codec.base.StateMachine;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.JournalFrame;
+import shoal.codec.wire.LivenessFrame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
+import shoal.codec.wire.StageEntry;
+import shoal.core.failover.Journal;
+import shoal.core.failover.LeaderElection;
+import shoal.core.failover.Liveness;
+import shoal.core.lifecycle.CoordinatorStatus;
+import shoal.core.lifecycle.Runner;
+import shoal.core.member.ControlPlane;
+import shoal.core.models.ModelFacts;
+import shoal.core.placement.Holding;
+import shoal.core.placement.Layout;
+import shoal.core.placement.Member;
+import shoal.core.placement.PipelineRoute;
+import shoal.core.placement.PlacementEffect;
+import shoal.core.placement.PlacementInput;
+import shoal.core.placement.PlacementReconciler;
+import shoal.core.placement.Situation;
 
 /**
  * All that a coordinator decides for one model. {@link LeaderElection} says whether it leads, {@link PlacementReconciler} which nodes compute, and the
@@ -169,7 +165,8 @@ public final class Coordinator implements StateMachine<CoordinatorInput, Coordin
 
     /** What other machines are told of it. */
     public CoordinatorStatus card(NodeId self, String file, ModelFacts facts, long now) {
-        return new CoordinatorStatus(self, file, facts, duty(now), engine != null, ready() != null ? "" : whyNotReady());
+        return new CoordinatorStatus(
+                self, file, facts, duty(now), engine != null, ready() != null ? "" : whyNotReady());
     }
 
     /**
@@ -302,7 +299,8 @@ public final class Coordinator implements StateMachine<CoordinatorInput, Coordin
 
     /** What goes to a node with each heartbeat. One that does not answer gets no claim, or it would back a leader that cannot hear it. */
     public LivenessFrame.AskLease askLease(boolean answers, long now) {
-        return new LivenessFrame.AskLease(settings.engine().root(), answers ? succession.claim(ready() != null, now) : null);
+        return new LivenessFrame.AskLease(
+                settings.engine().root(), answers ? succession.claim(ready() != null, now) : null);
     }
 
     private boolean prefillsLongPrompt() {

@@ -2,8 +2,8 @@ package shoal.core.serving;
 
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.core.placement.PlacementEffect;
 import shoal.codec.wire.Provenance;
+import shoal.core.placement.PlacementEffect;
 
 /** An action for the driver of a {@link Coordinator}. */
 public sealed interface CoordinatorEffect

@@ -1,9 +1,9 @@
 package shoal.core.serving;
 
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.Frame;
 import shoal.core.failover.LeaderElection;
 import shoal.core.placement.PlacementInput;
-import shoal.codec.wire.Frame;
 
 /** What can happen to a {@link Coordinator}. */
 public sealed interface CoordinatorInput

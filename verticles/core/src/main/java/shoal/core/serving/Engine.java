@@ -1,15 +1,5 @@
 package shoal.core.serving;
 
-import shoal.core.scheduling.SchedulerInput;
-
-import shoal.core.scheduling.SchedulerRequest;
-
-import shoal.codec.wire.EmbeddingFrame;
-
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.StopReason;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -30,25 +20,30 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.core.audit.Receipt;
 import shoal.codec.base.Epoch;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
-import shoal.core.models.PromptProgress;
-import shoal.core.scheduling.EmbeddingQueue;
-import shoal.core.failover.Journal;
-import shoal.core.placement.NodeSpeeds;
-import shoal.core.scheduling.QueueLimits;
-import shoal.core.scheduling.Scheduler;
-import shoal.core.scheduling.SchedulerCounters;
-import shoal.core.placement.StageLoad;
-import shoal.core.prefix.KvTransferPlanner;
-import shoal.core.serving.RequestState.Status;
+import shoal.codec.base.StateMachine;
 import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.EmbeddingFrame;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.JournalFrame;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.StopReason;
+import shoal.core.audit.Receipt;
+import shoal.core.failover.Journal;
+import shoal.core.models.PromptProgress;
+import shoal.core.placement.NodeSpeeds;
+import shoal.core.placement.StageLoad;
+import shoal.core.prefix.KvTransferPlanner;
+import shoal.core.scheduling.EmbeddingQueue;
+import shoal.core.scheduling.QueueLimits;
+import shoal.core.scheduling.Scheduler;
+import shoal.core.scheduling.SchedulerCounters;
+import shoal.core.scheduling.SchedulerInput;
+import shoal.core.scheduling.SchedulerRequest;
+import shoal.core.serving.RequestState.Status;
 
 /**
  * The whole life of every request for one model. One table holds the requests, each with one {@link RequestState.Status}:
@@ -541,10 +536,7 @@ public final class Engine implements StateMachine<EngineInput, EngineEffect> {
     private void schedule(RequestState row, long session) {
         if (row.answer().size() == row.request.maxTokens()) {
             accept(row);
-            finish(
-                    row,
-                    StopReason.LENGTH,
-                    null); // The last coordinator was lost between the last token and the end.
+            finish(row, StopReason.LENGTH, null); // The last coordinator was lost between the last token and the end.
             return;
         }
         row.started = false;

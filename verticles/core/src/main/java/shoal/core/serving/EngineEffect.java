@@ -1,21 +1,18 @@
 package shoal.core.serving;
 
-import shoal.core.scheduling.SchedulerEffect;
-
-import shoal.codec.wire.KvCacheFrame;
-
-import shoal.codec.wire.ExpertFrame;
-
 import java.util.List;
 import java.util.Set;
-import shoal.core.audit.Checkpoints;
-import shoal.core.audit.Choosing;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
+import shoal.codec.wire.ExpertFrame;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.core.audit.Checkpoints;
+import shoal.core.audit.Choosing;
+import shoal.core.scheduling.SchedulerEffect;
 
 /** An action for the driver of an {@link Engine}. */
 public sealed interface EngineEffect extends CoordinatorEffect {

@@ -1,18 +1,16 @@
 package shoal.core.serving;
 
-import shoal.core.scheduling.SchedulerInput;
-
-import shoal.codec.wire.ConnectionFrame;
-
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FromStage;
+import shoal.core.scheduling.SchedulerInput;
 
 /** What can happen to an {@link Engine}. */
 public sealed interface EngineInput extends CoordinatorInput {

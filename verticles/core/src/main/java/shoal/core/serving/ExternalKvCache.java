@@ -1,9 +1,5 @@
 package shoal.core.serving;
 
-import shoal.core.scheduling.PrefillProgress;
-
-import shoal.core.scheduling.SchedulerRequest;
-
 import java.time.Duration;
 import java.util.Map;
 import java.util.function.LongSupplier;
@@ -11,11 +7,13 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Arithmetic;
-import shoal.core.scheduling.KvConnector;
-import shoal.core.scheduling.Scheduler;
 import shoal.core.placement.StageLoad;
 import shoal.core.prefix.KvTransferPlanner;
 import shoal.core.prefix.PrefixChoice;
+import shoal.core.scheduling.KvConnector;
+import shoal.core.scheduling.PrefillProgress;
+import shoal.core.scheduling.Scheduler;
+import shoal.core.scheduling.SchedulerRequest;
 import shoal.core.serving.RequestState.Status;
 
 /** A pipeline's KV cache beyond its stages' memory, on disks and spares. It joins the scheduler's {@link KvConnector} to the {@link KvMover}. */

@@ -1,9 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.StopReason;
-
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -17,10 +13,12 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import shoal.codec.base.NodeId;
-import shoal.core.failover.Journal;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.JournalFrame;
 import shoal.codec.wire.Provenance;
+import shoal.codec.wire.StopReason;
+import shoal.core.failover.Journal;
 
 /**
  * Replicates the leader's {@link Journal} to its standbys. A resumable answer's events wait here until all standbys have them, so that its client can

@@ -1,9 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.KvCacheFrame;
-
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collections;
@@ -16,12 +12,14 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.core.prefix.KvBackupSource;
 import shoal.core.prefix.KvCacheDirectory;
 import shoal.core.prefix.KvMessage;
 import shoal.core.prefix.KvTransferPlanner;
 import shoal.core.prefix.PrefixMessage;
-import shoal.codec.wire.Frame;
 
 /** Offloads the KV pages of a closing pipeline's sequences to the disks, where any other pipeline finds them. */
 final class KvEvacuation {

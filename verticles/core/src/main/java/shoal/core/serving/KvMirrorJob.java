@@ -1,19 +1,18 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import java.util.Iterator;
 import java.util.List;
 import java.util.function.Predicate;
 import shoal.codec.base.Arithmetic;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.ErrorCode;
 import shoal.core.prefix.KvBackupSource;
 import shoal.core.prefix.KvCacheDirectory;
 import shoal.core.prefix.KvMessage;
 import shoal.core.prefix.KvTransferPlanner;
 import shoal.core.prefix.PageHashes;
 import shoal.core.prefix.PrefixMessage;
-import shoal.codec.wire.ErrorCode;
 
 /**
  * Makes the second copy on disk, the mirror, of one stage's KV pages for a prompt. A spare writes it from its KV backup, and only

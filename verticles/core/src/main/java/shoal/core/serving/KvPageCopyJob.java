@@ -1,7 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.KvCacheFrame;
-
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -11,6 +9,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.core.prefix.KvBackupIndex;
 import shoal.core.prefix.KvBackupSource;
 import shoal.core.prefix.KvMessage;

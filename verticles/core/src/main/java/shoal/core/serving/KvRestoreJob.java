@@ -11,11 +11,11 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Arithmetic;
 import shoal.codec.base.NodeId;
-import shoal.core.scheduling.KvConnector;
+import shoal.codec.wire.Frame;
 import shoal.core.prefix.KvCacheDirectory;
 import shoal.core.prefix.KvTransferPlanner;
 import shoal.core.prefix.PrefixMessage;
-import shoal.codec.wire.Frame;
+import shoal.core.scheduling.KvConnector;
 
 /** Restores one waiting sequence: it asks the nodes what they have, plans, and has the stages fetch and load that. */
 final class KvRestoreJob {

@@ -15,11 +15,11 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.scheduling.KvConnector;
 import shoal.core.prefix.KvCacheDirectory;
 import shoal.core.prefix.KvTransferPlanner;
 import shoal.core.prefix.PageHashes;
 import shoal.core.prefix.PrefixMessage;
+import shoal.core.scheduling.KvConnector;
 
 /**
  * Schedules an engine's transfers of KV pages, as requests to the nodes (ADR 72). It has no socket, thread or clock of its own, so the

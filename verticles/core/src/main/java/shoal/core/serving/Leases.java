@@ -1,14 +1,12 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.LeaseClaim;
-
-import shoal.codec.wire.LivenessFrame;
-
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.LeaseClaim;
+import shoal.codec.wire.LivenessFrame;
 import shoal.core.failover.LeaderElection;
 
 /**

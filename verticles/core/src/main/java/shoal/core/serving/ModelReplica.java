@@ -1,21 +1,5 @@
 package shoal.core.serving;
 
-import shoal.core.scheduling.PrefillProgress;
-
-import shoal.core.scheduling.SchedulerEffect;
-
-import shoal.core.scheduling.SchedulerInput;
-
-import shoal.core.scheduling.SchedulerRequest;
-
-import shoal.codec.wire.EmbeddingFrame;
-
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.ExpertFrame;
-
-import shoal.codec.wire.StopReason;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -31,19 +15,27 @@ import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
-import shoal.core.models.PromptProgress;
-import shoal.core.scheduling.Drafting;
-import shoal.core.scheduling.EmbeddingQueue;
-import shoal.core.placement.StragglerDetector;
-import shoal.core.scheduling.Scheduler;
-import shoal.core.serving.RequestState.Status;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.EmbeddingFrame;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ExpertFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FromStage;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Slice;
+import shoal.codec.wire.StopReason;
+import shoal.core.models.PromptProgress;
+import shoal.core.placement.StragglerDetector;
+import shoal.core.scheduling.Drafting;
+import shoal.core.scheduling.EmbeddingQueue;
+import shoal.core.scheduling.PrefillProgress;
+import shoal.core.scheduling.Scheduler;
+import shoal.core.scheduling.SchedulerEffect;
+import shoal.core.scheduling.SchedulerInput;
+import shoal.core.scheduling.SchedulerRequest;
+import shoal.core.serving.RequestState.Status;
 
 /**
  * One running pipeline of a model: its stages, their scheduler and their KV cache. The placed pipeline is the <em>primary</em>, and
@@ -537,7 +529,8 @@ final class ModelReplica {
         switch (frame) {
             case BatchFrame.TokenBatch batch -> unsent(batch.head(), message);
             case BatchFrame.Replay replay -> unsent(replay.head(), message);
-            case BatchFrame.OpenSequence open -> requests.fail(bySession.get(open.session()), ErrorCode.INTERNAL, message);
+            case BatchFrame.OpenSequence open ->
+                requests.fail(bySession.get(open.session()), ErrorCode.INTERNAL, message);
             case BatchFrame.SequenceTokens tokens ->
                 requests.fail(bySession.get(tokens.session()), ErrorCode.INTERNAL, message);
             case EmbeddingFrame.Embed texts ->

@@ -1,13 +1,5 @@
 package shoal.core.serving;
 
-import shoal.core.scheduling.PrefillProgress;
-
-import shoal.core.scheduling.SchedulerRequest;
-
-import shoal.codec.wire.StageEntry;
-
-import shoal.codec.wire.BatchFrame;
-
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -28,11 +20,15 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.Slice;
+import shoal.codec.wire.StageEntry;
 import shoal.core.placement.NodeSpeeds;
-import shoal.core.scheduling.Scheduler;
 import shoal.core.prefix.KvTransferPlanner;
 import shoal.core.prefix.PageHashes;
-import shoal.codec.wire.Slice;
+import shoal.core.scheduling.PrefillProgress;
+import shoal.core.scheduling.Scheduler;
+import shoal.core.scheduling.SchedulerRequest;
 
 /**
  * Has the spares prefill a long prompt together with the stages (ADR 68). They form a {@link PrefillPipeline} of sections, whose KV pages are

@@ -1,9 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.KvCacheFrame;
-
 import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -19,11 +15,13 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.core.prefix.KvCacheDirectory;
 import shoal.core.prefix.KvMessage;
 import shoal.core.prefix.PrefixMessage;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 
 /**
  * The requests about KV pages that the nodes have not answered yet. Each is answered once: by its node, or by a refusal when the
@@ -161,7 +159,9 @@ final class PendingKvRequests {
     }
 
     static String whyNot(Frame frame) {
-        return frame instanceof ConnectionFrame.Refused refusal ? refusal.message() : "a node has not given what was asked";
+        return frame instanceof ConnectionFrame.Refused refusal
+                ? refusal.message()
+                : "a node has not given what was asked";
     }
 
     void hear(long number, Frame frame) {

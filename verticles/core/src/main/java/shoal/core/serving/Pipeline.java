@@ -1,7 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.StageEntry;
-
 import java.util.List;
 import java.util.Set;
 import java.util.function.IntFunction;
@@ -15,6 +13,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.StageEntry;
 
 /** The stages of a model, in order: which shard each runs, and on which node. Each pipeline has an epoch of its own. */
 public record Pipeline(Epoch epoch, List<Hop> hops) {

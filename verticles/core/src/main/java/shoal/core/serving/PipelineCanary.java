@@ -1,7 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.BatchFrame;
-
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -11,11 +9,12 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Sampling;
 import shoal.core.failover.Journal;
 import shoal.core.placement.PlacementInput;
 import shoal.core.placement.WarmUpBudget;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Sampling;
 
 /**
  * Tries a pipeline before a request depends on it, with an engine of its own: one canary token passes all stages. A swarm's first

@@ -1,9 +1,5 @@
 package shoal.core.serving;
 
-import shoal.core.scheduling.PrefillProgress;
-
-import shoal.codec.wire.BatchFrame;
-
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -14,9 +10,11 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.ModelManifest;
-import shoal.core.prefix.PageHashes;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Slice;
+import shoal.core.prefix.PageHashes;
+import shoal.core.scheduling.PrefillProgress;
 
 /** A pipeline of sections that only prefills, and how much of one prompt each section holds. They keep that for the conversation's next turn. */
 final class PrefillPipeline {

@@ -1,7 +1,5 @@
 package shoal.core.serving;
 
-import shoal.core.scheduling.SchedulerRequest;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -14,9 +12,10 @@ import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.core.prefix.KvTransferPlanner;
 import shoal.core.scheduling.Scheduler;
 import shoal.core.scheduling.SchedulerLoad;
-import shoal.core.prefix.KvTransferPlanner;
+import shoal.core.scheduling.SchedulerRequest;
 
 /**
  * Gives requests to an engine's pipelines, and moves them, as the {@link ReplicaLoadBalancer} decides. A request moves as it would after a

@@ -2,8 +2,8 @@ package shoal.core.serving;
 
 import java.util.List;
 import shoal.core.placement.PipelineSpeed;
-import shoal.core.scheduling.SchedulerLoad;
 import shoal.core.prefix.KvTransferPlanner;
+import shoal.core.scheduling.SchedulerLoad;
 
 /**
  * Decides which of a model's pipelines computes a request (ADR 73): the one where it ends soonest, by their queues, their speeds and

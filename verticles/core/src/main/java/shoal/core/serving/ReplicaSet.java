@@ -1,7 +1,5 @@
 package shoal.core.serving;
 
-import shoal.core.scheduling.SchedulerInput;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -26,11 +24,12 @@ import shoal.codec.base.NodeId;
 import shoal.core.placement.Holding;
 import shoal.core.placement.Layout;
 import shoal.core.placement.NodeSpeeds;
+import shoal.core.placement.PipelineRoute;
 import shoal.core.placement.PipelineSpeed;
+import shoal.core.prefix.PageHashes;
 import shoal.core.scheduling.QueueLimits;
 import shoal.core.scheduling.SchedulerCounters;
-import shoal.core.placement.PipelineRoute;
-import shoal.core.prefix.PageHashes;
+import shoal.core.scheduling.SchedulerInput;
 
 /**
  * An engine's pipelines (ADR 73): the primary, and the replicas of the {@link Layout}, which it opens once requests overlap. No two share a node. A

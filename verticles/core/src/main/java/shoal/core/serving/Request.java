@@ -1,16 +1,13 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.GenerationFrame;
-
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.PictureSpan;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.JournalFrame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 
@@ -66,7 +63,10 @@ public record Request(
                     1,
                     BatchFrame.Activation.MAX_POSITION - progress.tokens().size());
             Bounds.requireRange(
-                    "max tokens", maxTokens, Math.max(1, progress.tokens().size()), GenerationFrame.Generate.MAX_TOKENS);
+                    "max tokens",
+                    maxTokens,
+                    Math.max(1, progress.tokens().size()),
+                    GenerationFrame.Generate.MAX_TOKENS);
         }
         this.id = id;
         this.user = user;

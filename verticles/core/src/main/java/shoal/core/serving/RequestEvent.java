@@ -1,17 +1,14 @@
 package shoal.core.serving;
 
-import shoal.core.scheduling.SchedulerEffect;
-
-import shoal.codec.wire.SessionToken;
-
-import shoal.codec.wire.StopReason;
-
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import shoal.core.audit.Receipt;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Provenance;
+import shoal.codec.wire.SessionToken;
+import shoal.codec.wire.StopReason;
+import shoal.core.audit.Receipt;
+import shoal.core.scheduling.SchedulerEffect;
 
 /** What becomes of a {@link Request}. Exactly one {@link End} comes, and nothing after it. */
 public sealed interface RequestEvent {

@@ -1,16 +1,15 @@
 package shoal.core.serving;
 
-import shoal.core.scheduling.SchedulerRequest;
-
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.core.scheduling.KvConnector;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.SamplingState;
+import shoal.core.scheduling.KvConnector;
+import shoal.core.scheduling.SchedulerRequest;
 
 /** The state of one request in the {@link Engine}. */
 final class RequestState {

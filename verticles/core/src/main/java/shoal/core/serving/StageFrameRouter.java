@@ -1,11 +1,10 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.BatchFrame;
-
 import java.util.ArrayDeque;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.Frame;
 
 /**

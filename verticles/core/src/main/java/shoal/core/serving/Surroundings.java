@@ -7,9 +7,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ActivationType;
 import shoal.core.draft.Proposal;
 import shoal.core.placement.PipelineRoute;
-import shoal.codec.wire.ActivationType;
 
 /** What a coordinator's machines look up in the process around them. No method blocks or changes anything but {@link #nextId}. */
 public interface Surroundings {

@@ -1,7 +1,5 @@
 package shoal.core.swarm;
 
-import shoal.codec.wire.PieceFrame;
-
 import static shoal.codec.base.Bounds.requireRange;
 
 import java.util.ArrayDeque;
@@ -18,6 +16,7 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.StateMachine;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.wire.PieceFrame;
 import shoal.core.swarm.Precedence.Pace;
 
 /**

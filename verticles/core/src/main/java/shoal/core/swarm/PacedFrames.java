@@ -1,7 +1,5 @@
 package shoal.core.swarm;
 
-import shoal.codec.wire.KvCacheFrame;
-
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -10,6 +8,7 @@ import shoal.codec.base.StateMachine;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
+import shoal.codec.wire.KvCacheFrame;
 
 /**
  * Sends frames in slices, spaced by a {@link RequestPacer}, so that a frame of megabytes forms no queue on the way. The receiver confirms each

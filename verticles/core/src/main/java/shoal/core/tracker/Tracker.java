@@ -11,9 +11,9 @@ import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash160;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.PeerAddress;
 import shoal.codec.base.Quota;
+import shoal.codec.base.StateMachine;
 
 /**
  * A tracker's state and responses. A torrent has two groups of peers that cannot reach each other: classic ones, which

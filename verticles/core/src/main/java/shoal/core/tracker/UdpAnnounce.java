@@ -7,8 +7,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import shoal.codec.base.ByteWriter;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.PeerAddress;
+import shoal.codec.base.StateMachine;
 
 /**
  * One announce to a UDP tracker (BEP 15), with the path and query of its address (BEP 41). It starts with the first

@@ -5,8 +5,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
+import shoal.codec.base.StateMachine;
 
 /**
  * Decides which sleeping nodes are woken for waiting requests, and for how long. A loss alone wakes no node, or no

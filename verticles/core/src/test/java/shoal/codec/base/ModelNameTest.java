@@ -7,9 +7,9 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.core.models.ModelFacts;
-import shoal.core.lifecycle.ModelCard;
 import shoal.codec.wire.ModelPreset;
+import shoal.core.lifecycle.ModelCard;
+import shoal.core.models.ModelFacts;
 
 class ModelNameTest {
     private record Model(String name, List<String> otherNames) implements ModelName.Named {}

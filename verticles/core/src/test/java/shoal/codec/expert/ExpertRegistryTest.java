@@ -1,8 +1,5 @@
 package shoal.codec.expert;
 
-import shoal.core.expert.ExpertLru;
-import shoal.core.expert.ExpertSlots;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -22,6 +19,8 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
+import shoal.core.expert.ExpertLru;
+import shoal.core.expert.ExpertSlots;
 
 final class ExpertRegistryTest {
     /** Layer 0 is dense, layer 3 is a draft block, and layer 2 has a wider type than layer 1. */

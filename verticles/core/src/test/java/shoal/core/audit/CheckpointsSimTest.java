@@ -1,11 +1,5 @@
 package shoal.core.audit;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.StageEntry;
-
-import shoal.codec.wire.StopReason;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -21,10 +15,16 @@ import java.util.TreeSet;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
-import shoal.core.audit.Checkpoints.Effect;
-import shoal.core.audit.Checkpoints.Input;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.StageEntry;
+import shoal.codec.wire.StopReason;
+import shoal.core.audit.Checkpoints.Effect;
+import shoal.core.audit.Checkpoints.Input;
 import shoal.core.failover.Journal;
 import shoal.core.scheduling.Scheduler;
 import shoal.core.serving.CheckOutcome;
@@ -36,9 +36,6 @@ import shoal.core.serving.Pipeline;
 import shoal.core.serving.PlainSurroundings;
 import shoal.core.serving.Request;
 import shoal.core.serving.RequestEvent;
-import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Sampling;
 
 /** Answers of the real {@link Engine} in seeded worlds: a stage begins to lie at some token, checks come late or unclear, and the client may meet a stop text. */
 class CheckpointsSimTest {

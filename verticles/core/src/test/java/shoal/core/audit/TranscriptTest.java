@@ -1,7 +1,5 @@
 package shoal.core.audit;
 
-import shoal.codec.wire.SessionToken;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
@@ -15,6 +13,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SessionToken;
 
 class TranscriptTest {
     private static final StageSetup SETUP = new StageSetup(

@@ -12,10 +12,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
-import shoal.core.bittorrent.PeerMessage.HashRange;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Pieces;
+import shoal.core.bittorrent.PeerMessage.HashRange;
 
 class HashLayersTest {
     private static MerkleTree.Result tree(byte[] bytes, int pieceLength) {

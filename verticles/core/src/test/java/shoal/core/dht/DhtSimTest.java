@@ -1,7 +1,5 @@
 package shoal.core.dht;
 
-import shoal.codec.wire.DhtFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -27,6 +25,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.SeedSource;
 import shoal.codec.base.Seeds;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.SignedRecord;
 

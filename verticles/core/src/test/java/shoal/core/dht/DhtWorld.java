@@ -1,7 +1,5 @@
 package shoal.core.dht;
 
-import shoal.codec.wire.DhtFrame;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -14,14 +12,15 @@ import java.util.function.Predicate;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
-import shoal.testkit.sim.SimMachine;
-import shoal.testkit.sim.SimNetwork;
-import shoal.testkit.sim.Simulation;
+import shoal.codec.base.StateMachine;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.SignedRecord;
+import shoal.testkit.sim.SimMachine;
+import shoal.testkit.sim.SimNetwork;
+import shoal.testkit.sim.Simulation;
 
 /** DHT nodes on a simulated network. Signatures are pretended unless a signer is given: the curve has its own tests. */
 final class DhtWorld {

@@ -1,8 +1,5 @@
 package shoal.core.expert;
 
-import shoal.codec.expert.ExpertId;
-import shoal.codec.expert.ExpertUse;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
@@ -15,6 +12,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.MalformedException;
+import shoal.codec.expert.ExpertId;
+import shoal.codec.expert.ExpertUse;
 
 final class GatekeeperTest {
     private static final List<List<String>> WORDS = List.of(

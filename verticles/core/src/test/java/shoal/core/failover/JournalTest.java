@@ -1,13 +1,5 @@
 package shoal.core.failover;
 
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.DhtFrame;
-
-import shoal.codec.wire.StageEntry;
-
-import shoal.codec.wire.StopReason;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -20,9 +12,13 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.JournalFrame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.StageEntry;
+import shoal.codec.wire.StopReason;
 
 final class JournalTest {
     private static final NodeId ONE = new NodeId(Hash256.sha256("one".getBytes()));

@@ -1,7 +1,5 @@
 package shoal.core.failover;
 
-import shoal.codec.wire.LivenessFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -16,6 +14,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.LivenessFrame;
 import shoal.core.failover.LeaderElection.Effect;
 import shoal.core.failover.LeaderElection.Input;
 import shoal.core.serving.Brief;

@@ -14,10 +14,10 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import shoal.codec.base.SeedSource;
 import shoal.core.failover.Liveness.Bounds;
 import shoal.core.failover.Liveness.Effect;
 import shoal.core.failover.Liveness.Input;
-import shoal.codec.base.SeedSource;
 import shoal.testkit.sim.Simulation;
 
 /** A watcher and the machine that it watches, in virtual time. */

@@ -1,8 +1,5 @@
 package shoal.core.group;
 
-import shoal.codec.group.GroupCodec;
-import shoal.codec.group.GroupMessage;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -15,6 +12,8 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.GroupCodec;
+import shoal.codec.group.GroupMessage;
 
 class DistancesTest {
     private static final NodeId A = new NodeId(Hash256.sha256(new byte[] {0}));

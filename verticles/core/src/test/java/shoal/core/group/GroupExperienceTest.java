@@ -1,10 +1,5 @@
 package shoal.core.group;
 
-import shoal.codec.group.Assignment;
-import shoal.codec.group.RowShares;
-import shoal.codec.group.GroupFigures;
-import shoal.codec.group.Serves;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static shoal.core.group.GroupExperience.FETCHING_NANOS;
 import static shoal.core.group.GroupExperience.FIRST_VERDICT_NANOS;
@@ -23,7 +18,11 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.Assignment;
+import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage.Standing;
+import shoal.codec.group.RowShares;
+import shoal.codec.group.Serves;
 
 class GroupExperienceTest {
     private static final NodeId LEADER = new NodeId(Hash256.sha256(new byte[] {0}));

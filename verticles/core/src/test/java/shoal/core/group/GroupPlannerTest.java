@@ -1,9 +1,5 @@
 package shoal.core.group;
 
-import shoal.codec.group.RowShares;
-import shoal.codec.group.Division;
-import shoal.codec.group.Serves;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -24,6 +20,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.Division;
+import shoal.codec.group.RowShares;
+import shoal.codec.group.Serves;
 import shoal.core.group.GroupPlan.StageGroup;
 import shoal.core.group.GroupQuestion.Host;
 import shoal.core.group.GroupQuestion.Node;

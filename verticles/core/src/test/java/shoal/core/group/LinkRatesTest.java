@@ -1,7 +1,5 @@
 package shoal.core.group;
 
-import shoal.codec.group.GroupMessage;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -13,6 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.group.GroupMessage;
 
 class LinkRatesTest {
     private static final NodeId A = new NodeId(Hash256.sha256(new byte[] {0}));

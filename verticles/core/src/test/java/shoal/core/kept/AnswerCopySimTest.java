@@ -9,8 +9,8 @@ import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
-import shoal.core.kept.SimKeepers.Keeper;
 import shoal.codec.base.SeedSource;
+import shoal.core.kept.SimKeepers.Keeper;
 
 @Tag("serving-seeds")
 final class AnswerCopySimTest {

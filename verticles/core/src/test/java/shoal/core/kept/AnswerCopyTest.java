@@ -46,7 +46,6 @@ final class AnswerCopyTest {
         assertTrue(laptop.has(text -> SimKeepers.CANCELLED.equals(text.end())));
     }
 
-
     @Test
     void theWriterThatHasComeFurtherWins() {
         letBothWrite();

@@ -15,12 +15,12 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.NodeId;
-import shoal.testkit.sim.SimMachine;
-import shoal.testkit.sim.Simulation;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.SamplingState;
+import shoal.testkit.sim.SimMachine;
+import shoal.testkit.sim.Simulation;
 
 /** Machines that keep one answer, in virtual time. Each effect is checked against the rules that must hold at any moment. */
 final class SimKeepers {
@@ -70,7 +70,6 @@ final class SimKeepers {
         int delayMillis = 5;
         int millisPerByte;
         int tokenMillis = 200;
-
 
         @Nullable AnswerCopy replica;
 
@@ -177,12 +176,9 @@ final class SimKeepers {
                                     .toList()));
                 case AnswerCopyEffect.Send send -> send(kept, send);
                 case AnswerCopyEffect.Abandon(long call) -> abandoned.add(call);
-                case AnswerCopyEffect.Respond(AnswerReplicationReply reply) ->
-                    response = reply;
+                case AnswerCopyEffect.Respond(AnswerReplicationReply reply) -> response = reply;
                 case AnswerCopyEffect.Drop() -> {
-                    assertTrue(
-                            FAILED.equals(text.end()) ,
-                            "a copy is lost");
+                    assertTrue(FAILED.equals(text.end()), "a copy is lost");
                     forget();
                 }
                 case AnswerCopyEffect.HangUp _, AnswerCopyEffect.Copied _ -> {}

@@ -17,15 +17,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.command.CommandException;
+import shoal.codec.wire.CoordinatorState;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Overlays;
+import shoal.codec.wire.Right;
 import shoal.core.member.Member;
 import shoal.core.models.ModelFacts;
 import shoal.core.models.ModelList;
 import shoal.core.models.SwarmModel;
 import shoal.core.serving.Brief;
-import shoal.codec.wire.CoordinatorState;
-import shoal.codec.wire.ModelPreset;
-import shoal.codec.wire.Overlays;
-import shoal.codec.wire.Right;
 
 /** What lists, the status and a model's name come to. This machine is node 0. */
 class ClusterStateTest {

@@ -14,13 +14,13 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.CoordinatorState;
+import shoal.codec.wire.Right;
 import shoal.core.member.Member;
 import shoal.core.models.DiskReport;
 import shoal.core.models.Supply;
 import shoal.core.serving.Brief;
 import shoal.core.serving.PlainSurroundings;
-import shoal.codec.wire.CoordinatorState;
-import shoal.codec.wire.Right;
 
 /** Machine a among others that say only what the test lets them. */
 class LifecycleOrdersTest {
@@ -214,7 +214,8 @@ class LifecycleOrdersTest {
         feed(new LifecycleInput.Disk(id(2), disk, true));
         feed(new LifecycleInput.Disk(id(2), DiskReport.NONE, false));
         assertEquals(new ClusterState.Seen(ClusterState.Presence.ON, disk, true), seen(2));
-        feed(new LifecycleInput.Cards(id(2), List.of(new CoordinatorStatus(id(2), "m", null, CoordinatorState.SERVING, true, ""))));
+        feed(new LifecycleInput.Cards(
+                id(2), List.of(new CoordinatorStatus(id(2), "m", null, CoordinatorState.SERVING, true, ""))));
         assertEquals(1, residency.picture(nowNanos).cards().size());
         hear();
         hear();

@@ -1,7 +1,5 @@
 package shoal.core.lifecycle;
 
-import shoal.codec.wire.MembershipFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -23,6 +21,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.MembershipFrame;
 import shoal.testkit.sim.SimMachine;
 import shoal.testkit.sim.Simulation;
 
@@ -262,7 +261,8 @@ class ModelLifecycleTest {
         assertEquals(report, Report.of(new MembershipFrame.ModelReport(bytes)));
         IntStream.range(1, bytes.remaining())
                 .forEach(length -> assertThrows(
-                        MalformedException.class, () -> Report.of(new MembershipFrame.ModelReport(bytes.slice(0, length)))));
+                        MalformedException.class,
+                        () -> Report.of(new MembershipFrame.ModelReport(bytes.slice(0, length)))));
     }
 
     @Test

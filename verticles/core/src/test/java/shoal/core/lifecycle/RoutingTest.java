@@ -15,14 +15,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.member.Member;
-import shoal.core.models.ModelFacts;
-import shoal.core.models.ModelList;
-import shoal.core.models.SwarmModel;
 import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Right;
+import shoal.core.member.Member;
+import shoal.core.models.ModelFacts;
+import shoal.core.models.ModelList;
+import shoal.core.models.SwarmModel;
 
 class RoutingTest {
     private static final Map<String, NodeId> MACHINES = Stream.of("here", "desk", "old")

@@ -1,7 +1,5 @@
 package shoal.core.member;
 
-import shoal.codec.wire.MembershipFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertSame;
@@ -25,6 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.SeedSource;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.Right;
 
 /** The rules of docs/internals/FORMATS.md, by example and in swarms that are split at random. */

@@ -1,7 +1,5 @@
 package shoal.core.models;
 
-import shoal.codec.wire.FileEntry;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.ArrayList;
@@ -14,10 +12,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Right;
 import shoal.core.member.Member;
 import shoal.core.models.MemberDisk.State;
 import shoal.core.swarm.Bitfield;
-import shoal.codec.wire.Right;
 
 class CopyPlanTest {
     private static final long SIZE = 400;

@@ -16,9 +16,9 @@ import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.testkit.sim.Simulation;
-import shoal.core.swarm.Bitfield;
 import shoal.codec.wire.Right;
+import shoal.core.swarm.Bitfield;
+import shoal.testkit.sim.Simulation;
 
 /**
  * Some days of a swarm of 2 to 33 machines with small disks. People pull models, delete their originals and ask other models, while

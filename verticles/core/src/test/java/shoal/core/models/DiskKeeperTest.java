@@ -1,7 +1,5 @@
 package shoal.core.models;
 
-import shoal.codec.wire.FileEntry;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
@@ -12,6 +10,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.ModelPreset;
 
 /** What the cluster simulation does not draw: the files of {@code up}, loaded layers, and chores that fail. */

@@ -1,17 +1,16 @@
 package shoal.core.models;
 
-import shoal.codec.wire.FileEntry;
-
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.core.member.Member;
-import shoal.core.swarm.Bitfield;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Right;
+import shoal.core.member.Member;
+import shoal.core.swarm.Bitfield;
 
 /** Members and models for the tests of this package. */
 final class Disks {

@@ -1,7 +1,5 @@
 package shoal.core.models;
 
-import shoal.codec.wire.FileEntry;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -23,9 +21,10 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.core.swarm.Bitfield;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
+import shoal.core.swarm.Bitfield;
 
 final class ModelListTest {
     private static final ModelPreset SECRET =

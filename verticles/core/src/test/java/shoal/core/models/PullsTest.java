@@ -9,8 +9,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.member.Member;
 import shoal.codec.wire.Right;
+import shoal.core.member.Member;
 
 /** The desk and the laptop pull one model. The desk's stamp is older, so it goes first unless the laptop has got further. */
 class PullsTest {

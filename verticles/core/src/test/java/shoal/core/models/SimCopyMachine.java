@@ -1,7 +1,5 @@
 package shoal.core.models;
 
-import shoal.codec.wire.FileEntry;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -13,13 +11,14 @@ import java.util.Set;
 import java.util.function.Consumer;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Right;
 import shoal.core.member.Member;
 import shoal.core.models.CopyWorld.Bug;
 import shoal.core.models.MirrorController.Effect;
 import shoal.core.models.MirrorController.Input;
-import shoal.testkit.sim.SimMachine;
 import shoal.core.swarm.Bitfield;
-import shoal.codec.wire.Right;
+import shoal.testkit.sim.SimMachine;
 
 /** One machine of a {@link CopyWorld}: a disk with a limit, the real {@link MirrorController}, and evictions that ask the real {@link CopyPlan}. */
 final class SimCopyMachine {

@@ -1,7 +1,5 @@
 package shoal.core.placement;
 
-import shoal.codec.base.ContextLengths;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -16,11 +14,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.base.ContextLengths;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.gguf.LayerWeights;
 import shoal.codec.base.SeedSource;
+import shoal.codec.gguf.LayerWeights;
 import shoal.testkit.sim.Simulation;
 
 /** Llama 2 7B in Q4_K_M, roughly: 32 layers of 128 MB, and 16 kB of KV cache a position in each. */
@@ -78,8 +77,8 @@ class ContextFittingTest {
         List<LayerWeights.Part> parts = LAYERS.stream()
                 .map(layer -> new LayerWeights.Part(layer, LAYER_BYTES, LAYER_BYTES))
                 .toList();
-        ContextFitting.Fit fit =
-                ContextFitting.dense(List.of(new ContextFitting.Cut(parts, question))).placeFirst();
+        ContextFitting.Fit fit = ContextFitting.dense(List.of(new ContextFitting.Cut(parts, question)))
+                .placeFirst();
         assertEquals(
                 Set.of(id(0), id(chosen)),
                 fit.plan().runs().stream().map(PlacementPlan.Run::node).collect(Collectors.toSet()));

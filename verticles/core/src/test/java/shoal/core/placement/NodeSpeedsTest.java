@@ -1,7 +1,5 @@
 package shoal.core.placement;
 
-import shoal.codec.wire.StageEntry;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -15,11 +13,12 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.LayerWeights;
+import shoal.codec.wire.StageEntry;
 
 /** Four layers of 100 MB and a head of 200 MB. Node 0 has the first two layers, and node 1 the rest. */
 class NodeSpeedsTest {
-    private static final List<StageEntry> STAGES = List.of(
-            new StageEntry(id(0), new LayerRange(0, 1)), new StageEntry(id(1), new LayerRange(2, 3)));
+    private static final List<StageEntry> STAGES =
+            List.of(new StageEntry(id(0), new LayerRange(0, 1)), new StageEntry(id(1), new LayerRange(2, 3)));
 
     private final NodeSpeeds speeds = new NodeSpeeds();
 

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.command.Command;
-import shoal.core.serving.Brief;
 import shoal.codec.wire.ErrorCode;
+import shoal.core.serving.Brief;
 
 /** What the coordinator orders, step by step. Each of two layers takes 1,000 bytes, and as much again for a context of 1,000. */
 class PlacementReconcilerTest {
@@ -68,7 +68,8 @@ class PlacementReconcilerTest {
         assertEquals(0, upkeep.plannedContext());
         feed(new PlacementInput.Found(
                 new ModelParts(LAYERS, List.of(1000L, 1000L), CutCosts.even(LAYERS, 1, 1000), Privacy.NONE), LAYERS));
-        IntStream.range(0, memories.length).forEach(node -> feed(new PlacementInput.Came(member(node, memories[node]))));
+        IntStream.range(0, memories.length)
+                .forEach(node -> feed(new PlacementInput.Came(member(node, memories[node]))));
     }
 
     private String planned(int first, int second, int context) {
@@ -182,7 +183,8 @@ plan, keeping""", lose(2));
     void aSlowOrDoubtedNodeHandsOverToItsSpare() {
         meet(true, 2000, 2000, 4000);
         serve(0, 1, 1000);
-        assertEquals("", feed(new PlacementInput.Slow(id(2))) + feed(new PlacementInput.Doubted(id(2), "a check failed")));
+        assertEquals(
+                "", feed(new PlacementInput.Slow(id(2))) + feed(new PlacementInput.Doubted(id(2), "a check failed")));
         assertEquals("""
 node b, which runs layers 1-1, computes much slower than it did
 Distrust(b)

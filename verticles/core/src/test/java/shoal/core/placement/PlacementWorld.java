@@ -1,13 +1,5 @@
 package shoal.core.placement;
 
-import shoal.core.failover.Liveness;
-import shoal.core.failover.LeaderElection;
-import shoal.core.scheduling.Scheduler;
-
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.LivenessFrame;
-
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -33,6 +25,14 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.LivenessFrame;
+import shoal.codec.wire.Sampling;
+import shoal.core.failover.LeaderElection;
+import shoal.core.failover.Liveness;
+import shoal.core.scheduling.Scheduler;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.CoordinatorEffect;
 import shoal.core.serving.CoordinatorInput;
@@ -45,9 +45,6 @@ import shoal.core.serving.Request;
 import shoal.core.serving.RequestEvent;
 import shoal.testkit.sim.SimMachine;
 import shoal.testkit.sim.Simulation;
-import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Sampling;
 
 /**
  * Machines in virtual time around the real {@link Coordinator}, {@link Liveness} and planner. Loading and canaries take their time, a node

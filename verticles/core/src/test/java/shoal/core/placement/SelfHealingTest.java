@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
-import shoal.core.placement.PlacementWorld.Node;
 import shoal.codec.base.SeedSource;
+import shoal.core.placement.PlacementWorld.Node;
 
 /** Machines die, freeze, leave and are removed in virtual time, and {@link PlacementReconciler} keeps the answers going. */
 @Tag("serving-seeds")

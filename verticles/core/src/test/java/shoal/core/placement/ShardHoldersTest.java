@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.placement.PlacementPlanner.Candidate;
 import shoal.codec.base.SeedSource;
+import shoal.core.placement.PlacementPlanner.Candidate;
 import shoal.testkit.sim.Simulation;
 
 @Tag("serving-seeds")
@@ -62,7 +62,8 @@ final class ShardHoldersTest {
         ShardHolders all = ShardHolders.none(2).with(0, A).with(1, B);
         var pinned = new Candidate(C, 100, Set.of(), 1);
         assertEquals(
-                new ShardHolders.Spare(C, 1), all.nextSpare(List.of(10L, 10L), List.of(pinned), Set.of(), Privacy.NONE));
+                new ShardHolders.Spare(C, 1),
+                all.nextSpare(List.of(10L, 10L), List.of(pinned), Set.of(), Privacy.NONE));
         assertNull(all.with(1, C).nextSpare(List.of(10L, 10L), List.of(pinned), Set.of(), Privacy.NONE));
     }
 

@@ -100,7 +100,8 @@ class SlowFailoverTest {
             readsLongPrompt = reads;
             feed(new PlacementInput.Planned(
                     last(PlacementEffect.Improve.class).ticket(), List.of(ALL), List.of(first), 0, 0));
-            assertEquals(reads ? second : first, last(PlacementEffect.Load.class).node());
+            assertEquals(
+                    reads ? second : first, last(PlacementEffect.Load.class).node());
             now += Duration.ofSeconds(10).toNanos();
             feed(new PlacementInput.Tick());
         }

@@ -1,7 +1,5 @@
 package shoal.core.prefix;
 
-import shoal.codec.wire.KvCacheFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -18,6 +16,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.KvCacheFrame;
 
 class PrefixMessagesTest {
     private static final Hash256 HASH = Hash256.sha256(new byte[1]);

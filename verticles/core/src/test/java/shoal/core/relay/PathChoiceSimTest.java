@@ -12,9 +12,9 @@ import java.util.function.BiConsumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.SeedSource;
 import shoal.core.relay.PathChoice.Reason;
 import shoal.core.relay.TwoHomes.Kind;
-import shoal.codec.base.SeedSource;
 
 @Tag("network-seeds")
 class PathChoiceSimTest {

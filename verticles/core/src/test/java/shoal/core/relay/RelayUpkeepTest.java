@@ -8,9 +8,9 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
+import shoal.codec.base.SeedSource;
 import shoal.core.relay.RelayUpkeep.Effect;
 import shoal.core.relay.RelayUpkeep.Input;
-import shoal.codec.base.SeedSource;
 import shoal.testkit.sim.SimMachine;
 import shoal.testkit.sim.Simulation;
 

@@ -1,7 +1,5 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.EmbeddingFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -24,10 +22,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Epoch;
-import shoal.core.scheduling.EmbeddingQueue.Effect;
-import shoal.core.scheduling.EmbeddingQueue.Input;
+import shoal.codec.wire.EmbeddingFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.TextBatchHead;
+import shoal.core.scheduling.EmbeddingQueue.Effect;
+import shoal.core.scheduling.EmbeddingQueue.Input;
 
 /** Runs the queue in virtual time against a stage whose vector is a hash of the text's tokens. */
 class EmbeddingQueueTest {
@@ -151,7 +150,8 @@ class EmbeddingQueueTest {
         for (int texts : new int[] {3, 1}) {
             TextBatchHead head = sent.remove().head();
             assertEquals(texts, head.lengths().size());
-            feed(new Input.Failed(new EmbeddingFrame.EmbedFailed(1, head.epoch(), head.number(), ErrorCode.CONTEXT, "bad")));
+            feed(new Input.Failed(
+                    new EmbeddingFrame.EmbedFailed(1, head.epoch(), head.number(), ErrorCode.CONTEXT, "bad")));
         }
         answer();
         answer();

@@ -6,8 +6,8 @@ import static shoal.core.scheduling.Sequences.sequence;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
-import shoal.core.draft.DraftPolicy;
 import shoal.codec.wire.Slice;
+import shoal.core.draft.DraftPolicy;
 
 class PipelinedSpeculationTest {
     @Test

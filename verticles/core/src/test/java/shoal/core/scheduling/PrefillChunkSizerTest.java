@@ -1,12 +1,11 @@
 package shoal.core.scheduling;
 
-import shoal.core.placement.PipelineSpeed;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.core.placement.PipelineSpeed;
 
 class PrefillChunkSizerTest {
     /** A GPU that copies experts from the host takes nearly as long for a short chunk as for a full one. */

@@ -1,7 +1,5 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.SessionToken;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -14,6 +12,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SessionToken;
 
 final class PromptLogprobsTest {
     private static PromptLogprobs scores(int promptTokens, int alternatives, int known) {

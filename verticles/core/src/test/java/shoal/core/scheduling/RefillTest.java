@@ -1,7 +1,5 @@
 package shoal.core.scheduling;
 
-
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static shoal.core.scheduling.Sequences.sequence;
 

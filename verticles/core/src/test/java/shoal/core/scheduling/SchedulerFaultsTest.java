@@ -1,7 +1,5 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.SessionToken;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
@@ -12,6 +10,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SessionToken;
 
 /** Stages that are late, lost or wrong. */
 class SchedulerFaultsTest {

@@ -1,9 +1,5 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.SessionToken;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 
@@ -13,8 +9,10 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Epoch;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SessionToken;
 
 /** What is on its way first, and what is noted of the way. */
 class SchedulerOrderTest {
@@ -59,7 +57,8 @@ class SchedulerOrderTest {
                 new SchedulerInput.Submit(new SchedulerRequest(
                         SESSION, PROMPT, PROMPT.size(), SamplingState.START, 3, Set.of(), Sampling.GREEDY, 0, "user")),
                 0);
-        List<SchedulerEffect> canary = feed(new SchedulerInput.Ready(Epoch.FIRST, 2, 100, Set.of(0, 1), Map.of(), false), 0);
+        List<SchedulerEffect> canary =
+                feed(new SchedulerInput.Ready(Epoch.FIRST, 2, 100, Set.of(0, 1), Map.of(), false), 0);
         List<SchedulerEffect> prompt = back(canary, 0, 50_000);
         List<SchedulerEffect> second = back(prompt, PROMPT.size(), 40_000);
         assertInstanceOf(SchedulerEffect.Send.class, second.getFirst());

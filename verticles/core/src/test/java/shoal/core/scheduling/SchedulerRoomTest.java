@@ -91,7 +91,8 @@ class SchedulerRoomTest {
     @Test
     void aFullQueueHasAFewPlacesForEachOtherUser() {
         IntStream.rangeClosed(1, 20).forEach(session -> stages.submit(session, 1, 9));
-        IntStream.range(30, 40).forEach(session -> stages.feed(new SchedulerInput.Submit(request(session, 1, 9, "ann"))));
+        IntStream.range(30, 40)
+                .forEach(session -> stages.feed(new SchedulerInput.Submit(request(session, 1, 9, "ann"))));
         assertEquals(16 + QueueLimits.FEW, scheduler.size());
         IntStream.range(40, 140)
                 .forEach(session -> stages.feed(new SchedulerInput.Submit(request(session, 1, 9, "guest " + session))));
@@ -107,7 +108,8 @@ class SchedulerRoomTest {
         assertFalse(scheduler.prompt(1).isAtRest());
         stages.back();
         assertEquals(
-                new PrefillProgress.Chunk(32, List.of(42_000)), scheduler.prompt(1).lastChunk());
+                new PrefillProgress.Chunk(32, List.of(42_000)),
+                scheduler.prompt(1).lastChunk());
         assertEquals(94 * 16 - 600, scheduler.prompt(1).sparePositions());
         assertEquals("[592, 0, 528, 512, 288]", scheduler.prompt(1).landmarks().toString());
         stages.feed(new SchedulerInput.PrefilledElsewhere(1, 32, 320));

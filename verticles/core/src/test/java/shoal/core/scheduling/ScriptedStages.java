@@ -1,9 +1,5 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.SessionToken;
-
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -16,12 +12,14 @@ import java.util.StringJoiner;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.Epoch;
-import shoal.core.serving.Brief;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SessionToken;
 import shoal.codec.wire.Slice;
+import shoal.core.serving.Brief;
 
 /**
  * A scheduler whose stages do what the test says, when it says so. Each call returns the scheduler's reply, in which {@code 1:0-64} is
@@ -89,8 +87,8 @@ final class ScriptedStages {
                 .filter(Slice::sample)
                 .flatMap(slice -> IntStream.rangeClosed(
                                 slice.end() - slice.drafted().size(), slice.end())
-                        .mapToObj(position -> new SessionToken(
-                                slice.session(), position, TOKEN, 0, List.of(), SamplingState.START)))
+                        .mapToObj(position ->
+                                new SessionToken(slice.session(), position, TOKEN, 0, List.of(), SamplingState.START)))
                 .toList());
     }
 
@@ -122,8 +120,8 @@ final class ScriptedStages {
     /** The oldest micro-batch fails because of this session. */
     String fail(ErrorCode code, long session) {
         BatchHead head = underWay.remove();
-        return feed(
-                new SchedulerInput.Failed(new BatchFrame.StageFailed(7, head.epoch(), head.number(), List.of(session), code, "no")));
+        return feed(new SchedulerInput.Failed(
+                new BatchFrame.StageFailed(7, head.epoch(), head.number(), List.of(session), code, "no")));
     }
 
     void pass(Duration time) {

@@ -1,13 +1,5 @@
 package shoal.core.scheduling;
 
-import shoal.core.failover.Journal;
-
-import shoal.codec.wire.DraftedTokens;
-
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.SessionToken;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -32,7 +24,19 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.command.Result;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.DraftedTokens;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.FromStage;
+import shoal.codec.wire.Progress;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SessionToken;
+import shoal.codec.wire.Slice;
 import shoal.core.draft.Proposal;
+import shoal.core.failover.Journal;
 import shoal.core.prefix.PageHashes;
 import shoal.core.serving.Engine;
 import shoal.core.serving.EngineEffect;
@@ -47,14 +51,6 @@ import shoal.testkit.cluster.HashModel;
 import shoal.testkit.cluster.StageModel;
 import shoal.testkit.sim.SimMachine;
 import shoal.testkit.sim.Simulation;
-import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.FromStage;
-import shoal.codec.wire.Progress;
-import shoal.codec.wire.Sampling;
-import shoal.codec.wire.SamplingState;
-import shoal.codec.wire.Slice;
 
 /** The real {@link Engine} over stages whose times and faults a test sets, and a network that may lose, double and reorder frames. */
 final class ServingWorld extends PlainSurroundings {
@@ -592,7 +588,9 @@ final class ServingWorld extends PlainSurroundings {
                         return;
                     }
                     int micros = micros(
-                            frame instanceof BatchFrame.TokenBatch batch ? batch.head() : ((BatchFrame.Activation) frame).head());
+                            frame instanceof BatchFrame.TokenBatch batch
+                                    ? batch.head()
+                                    : ((BatchFrame.Activation) frame).head());
                     longestStageMicros = Math.max(longestStageMicros, micros);
                     busyUntil[slot] = Math.max(busyUntil[slot], simulation.nowNanos()) + 1000L * micros;
                     simulation.at(busyUntil[slot], () -> {
@@ -636,7 +634,9 @@ final class ServingWorld extends PlainSurroundings {
                     hearsBarrier = frame instanceof BatchFrame.Barrier;
                     driver.feed(new EngineInput.Heard(
                             ids.get(slot),
-                            frame instanceof BatchFrame.TokensSampled result ? withGuesses(result) : (FromStage) frame));
+                            frame instanceof BatchFrame.TokensSampled result
+                                    ? withGuesses(result)
+                                    : (FromStage) frame));
                     hearsBarrier = false;
                 },
                 epoch);

@@ -1,7 +1,5 @@
 package shoal.core.scheduling;
 
-import shoal.codec.wire.SessionToken;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -11,10 +9,11 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.core.draft.StepCosts;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SessionToken;
 import shoal.codec.wire.Slice;
+import shoal.core.draft.StepCosts;
 
 class SpeculativeDecodingTest {
     private final ScriptedStages stages = new ScriptedStages(8, 8, (_, _) -> new int[] {ScriptedStages.TOKEN});
@@ -116,6 +115,8 @@ class SpeculativeDecodingTest {
         asking.scheduler.withDraftModel();
         asking.submit(1, 4, 3);
         asking.back();
-        assertEquals("1:4-6", asking.feed(new SchedulerInput.Drafted(1, asking.guess.line(), 5, List.of(ScriptedStages.TOKEN))));
+        assertEquals(
+                "1:4-6",
+                asking.feed(new SchedulerInput.Drafted(1, asking.guess.line(), 5, List.of(ScriptedStages.TOKEN))));
     }
 }

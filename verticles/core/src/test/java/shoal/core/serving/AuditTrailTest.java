@@ -7,9 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import shoal.codec.wire.ErrorCode;
 import shoal.core.audit.Receipt;
 import shoal.core.audit.SignedClaim;
-import shoal.codec.wire.ErrorCode;
 
 class AuditTrailTest extends ScriptedNodes {
     private String begin() {

@@ -1,11 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.LivenessFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -19,19 +13,22 @@ import org.junit.jupiter.api.Test;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.CoordinatorState;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.JournalFrame;
+import shoal.codec.wire.LivenessFrame;
+import shoal.core.failover.LeaderElection;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.core.models.ModelFacts;
 import shoal.core.placement.CutCosts;
 import shoal.core.placement.Member;
 import shoal.core.placement.ModelParts;
-import shoal.core.placement.PlacementReconciler;
-import shoal.core.placement.Privacy;
-import shoal.core.failover.LeaderElection;
 import shoal.core.placement.PlacementEffect;
 import shoal.core.placement.PlacementInput;
-import shoal.core.lifecycle.CoordinatorStatus;
-import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.CoordinatorState;
-import shoal.codec.wire.ErrorCode;
+import shoal.core.placement.PlacementReconciler;
+import shoal.core.placement.Privacy;
 
 /** A model of one layer on node a. Node f is another coordinator. */
 class CoordinatorTest extends ScriptedNodes {
@@ -257,7 +254,8 @@ class CoordinatorTest extends ScriptedNodes {
         sendCanary();
         after(50);
         assertEquals("NOT_READY LOADING", state());
-        feed(new EngineInput.Heard(id(0), new BatchFrame.Computing(underWay.element().pipeline(), Epoch.FIRST)));
+        feed(new EngineInput.Heard(
+                id(0), new BatchFrame.Computing(underWay.element().pipeline(), Epoch.FIRST)));
         after(19);
         assertEquals("TAKING_OVER LOADING", state());
         after(1);
@@ -336,7 +334,8 @@ class CoordinatorTest extends ScriptedNodes {
         assertEquals("Follow(f)", feed(new CoordinatorInput.JournalFrame(id(5), new JournalFrame.JournalOpened(3))));
         feed(new CoordinatorInput.JournalFrame(
                 id(5),
-                new JournalFrame.JournalPlaced("cpu", pipeline(epoch, IntStream.of(0)).entries())));
+                new JournalFrame.JournalPlaced(
+                        "cpu", pipeline(epoch, IntStream.of(0)).entries())));
         assertEquals("STANDING_BY STANDS_BY", state());
         assertEquals(
                 "the swarm is not ready here: this coordinator stands by for coordinator f.",
@@ -376,7 +375,8 @@ class CoordinatorTest extends ScriptedNodes {
         submit(1, 3, 1);
         join();
         after(50);
-        feed(new EngineInput.Heard(id(0), new BatchFrame.Computing(underWay.element().pipeline(), new Epoch(1))));
+        feed(new EngineInput.Heard(
+                id(0), new BatchFrame.Computing(underWay.element().pipeline(), new Epoch(1))));
         after(50);
         assertEquals(1, coordinator.requestCount());
     }

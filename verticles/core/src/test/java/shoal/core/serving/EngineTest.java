@@ -1,11 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.ExpertFrame;
-
-import shoal.codec.wire.EmbeddingFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -18,23 +12,26 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
-import shoal.core.audit.Checkpoints;
-import shoal.core.audit.SignedClaim;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.expert.ExpertCounts;
-import shoal.core.scheduling.EmbeddingQueue;
-import shoal.core.failover.Journal;
-import shoal.core.scheduling.Scheduler;
-import shoal.core.prefix.KvTransferPlanner;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.EmbeddingFrame;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ExpertFrame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.core.audit.Checkpoints;
+import shoal.core.audit.SignedClaim;
+import shoal.core.failover.Journal;
+import shoal.core.prefix.KvTransferPlanner;
+import shoal.core.scheduling.EmbeddingQueue;
+import shoal.core.scheduling.Scheduler;
 
 /** What the cluster simulation does not do to an engine: frames from the wrong node, damaged weights, and faults of its own driver. */
 class EngineTest extends PlainSurroundings {

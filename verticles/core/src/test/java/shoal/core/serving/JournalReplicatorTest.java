@@ -1,9 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.StopReason;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -18,11 +14,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
-import shoal.core.failover.Journal;
 import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.JournalFrame;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.StopReason;
+import shoal.core.failover.Journal;
 
 /** How long a standby that has taken over keeps the answers in its journal. */
 final class JournalReplicatorTest {
@@ -38,7 +36,8 @@ final class JournalReplicatorTest {
     }
 
     private static JournalFrame.JournalBegun begun() {
-        return new JournalFrame.JournalBegun("answer", "", "", List.of(1), 4, Sampling.GREEDY, List.of(), false, "NONE", "{}");
+        return new JournalFrame.JournalBegun(
+                "answer", "", "", List.of(1), 4, Sampling.GREEDY, List.of(), false, "NONE", "{}");
     }
 
     private static RequestState row(long id) {

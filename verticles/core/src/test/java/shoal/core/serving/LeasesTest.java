@@ -1,9 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.LeaseClaim;
-
-import shoal.codec.wire.LivenessFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static shoal.core.serving.PlainSurroundings.id;
@@ -13,6 +9,8 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.LeaseClaim;
+import shoal.codec.wire.LivenessFrame;
 
 final class LeasesTest {
     private static final long MILLI = 1_000_000;

@@ -1,7 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.BatchFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -20,8 +18,9 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
-import shoal.core.placement.PipelineRoute;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.ErrorCode;
+import shoal.core.placement.PipelineRoute;
 
 /** Node a answers with all 8 layers, and b has them too. A token takes 8 ms, and has 8 kB of KV cache. */
 class ParallelPrefillTest extends ScriptedNodes {
@@ -168,7 +167,8 @@ read 128-192""", workUntil("read 128"));
             case "unsent" -> feed(new EngineInput.Unsent(~NUMBER, last(BatchFrame.TokenBatch.class), "no"));
             case "failed" ->
                 feed(new EngineInput.Heard(
-                        id(1), new BatchFrame.StageFailed(~NUMBER, sections(), 1, List.of(), ErrorCode.INTERNAL, "no")));
+                        id(1),
+                        new BatchFrame.StageFailed(~NUMBER, sections(), 1, List.of(), ErrorCode.INTERNAL, "no")));
             case "copy" -> copied("no");
             case "gone" -> feed(new EngineInput.Went(id(1)));
             default -> feed(new EngineInput.Disconnected(id(1), "no"));

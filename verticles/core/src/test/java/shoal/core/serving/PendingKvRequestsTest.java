@@ -1,7 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.KvCacheFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.nio.ByteBuffer;
@@ -13,10 +11,11 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.core.prefix.KvCacheDirectory;
 import shoal.core.prefix.KvMessage;
 import shoal.core.prefix.PrefixMessage;
-import shoal.codec.wire.Frame;
 
 /** Lookups of 30,000 tokens, which may be silent for a second and take a minute. The test is their network. */
 class PendingKvRequestsTest {

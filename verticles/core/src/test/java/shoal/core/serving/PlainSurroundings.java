@@ -1,9 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.SessionToken;
-
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
 import java.util.HashMap;
@@ -22,13 +18,15 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
-import shoal.core.draft.Proposal;
-import shoal.core.scheduling.Scheduler;
-import shoal.core.placement.PipelineRoute;
-import shoal.testkit.cluster.SimSurroundings;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SessionToken;
 import shoal.codec.wire.Slice;
+import shoal.core.draft.Proposal;
+import shoal.core.placement.PipelineRoute;
+import shoal.core.scheduling.Scheduler;
+import shoal.testkit.cluster.SimSurroundings;
 
 /** What a test's engine or coordinator looks up, unless the test is about it. */
 public class PlainSurroundings extends SimSurroundings {

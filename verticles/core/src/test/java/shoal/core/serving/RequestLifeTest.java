@@ -1,11 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.ExpertFrame;
-
-import shoal.codec.wire.EmbeddingFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -18,7 +12,10 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.expert.ExpertCounts;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.EmbeddingFrame;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ExpertFrame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 
@@ -141,7 +138,8 @@ class RequestLifeTest extends ScriptedNodes {
         assertEquals("1 Accepted", embed(1));
         assertEquals(
                 "1 Embedded",
-                feed(new EngineInput.Heard(id(1), new EmbeddingFrame.Embedded(NUMBER, epoch, 0, ByteBuffer.allocate(4)))));
+                feed(new EngineInput.Heard(
+                        id(1), new EmbeddingFrame.Embedded(NUMBER, epoch, 0, ByteBuffer.allocate(4)))));
         embed(2);
         assertEquals(
                 "2 Failed(CONTEXT, too long)",
@@ -197,7 +195,8 @@ class RequestLifeTest extends ScriptedNodes {
         place(0);
         submit(1, 30, 1);
         assertEquals("", engine.prompts().getFirst().hindrance());
-        feed(new EngineInput.Heard(id(0), new BatchFrame.StageFailed(NUMBER, epoch, 0, List.of(1L), ErrorCode.WAITING, "")));
+        feed(new EngineInput.Heard(
+                id(0), new BatchFrame.StageFailed(NUMBER, epoch, 0, List.of(1L), ErrorCode.WAITING, "")));
         assertEquals(
                 "read 0-30",
                 feed(new EngineInput.Heard(

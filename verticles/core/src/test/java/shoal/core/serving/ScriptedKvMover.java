@@ -1,7 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.KvCacheFrame;
-
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
@@ -15,6 +13,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.core.prefix.KvTransferPlanner;
 
 /** Lets a test play all nodes of a transfer at once. Each wish of the engine is one question, which stands for that wish. */

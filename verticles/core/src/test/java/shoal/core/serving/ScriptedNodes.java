@@ -1,7 +1,5 @@
 package shoal.core.serving;
 
-import shoal.codec.wire.BatchFrame;
-
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -17,12 +15,7 @@ import java.util.stream.Stream;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Result;
-import shoal.core.scheduling.EmbeddingQueue;
-import shoal.core.failover.Journal;
-import shoal.core.scheduling.Scheduler;
-import shoal.core.placement.PlacementEffect;
-import shoal.core.prefix.KvTransferPlanner;
-import shoal.core.prefix.PageHashes;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Frame;
@@ -31,6 +24,12 @@ import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
+import shoal.core.failover.Journal;
+import shoal.core.placement.PlacementEffect;
+import shoal.core.prefix.KvTransferPlanner;
+import shoal.core.prefix.PageHashes;
+import shoal.core.scheduling.EmbeddingQueue;
+import shoal.core.scheduling.Scheduler;
 
 /** An engine whose nodes do what the test says, when it says so. Each input returns the engine's reply in short. */
 class ScriptedNodes extends PlainSurroundings {

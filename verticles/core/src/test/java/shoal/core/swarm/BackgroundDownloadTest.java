@@ -15,12 +15,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.wire.Urgency;
+import shoal.core.swarm.Download.Effect;
+import shoal.core.swarm.Download.Input;
 import shoal.testkit.sim.SimMachine;
 import shoal.testkit.sim.Simulation;
 import shoal.testkit.sim.Stalls;
-import shoal.core.swarm.Download.Effect;
-import shoal.core.swarm.Download.Input;
-import shoal.codec.wire.Urgency;
 
 /** Downloads from one source, whose line is a queue that drains at a fixed rate. */
 class BackgroundDownloadTest {

@@ -1,9 +1,5 @@
 package shoal.core.swarm;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.KvCacheFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -16,13 +12,15 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
-import shoal.testkit.sim.SimMachine;
-import shoal.testkit.sim.Simulation;
-import shoal.core.swarm.PacedFrames.Effect;
-import shoal.core.swarm.PacedFrames.Input;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.codec.wire.StreamKind;
+import shoal.core.swarm.PacedFrames.Effect;
+import shoal.core.swarm.PacedFrames.Input;
+import shoal.testkit.sim.SimMachine;
+import shoal.testkit.sim.Simulation;
 
 /** Pages of a large model's KV cache, on a line that is a queue and drains at a fixed rate. */
 class PacedFramesTest {

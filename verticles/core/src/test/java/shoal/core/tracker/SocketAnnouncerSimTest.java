@@ -14,8 +14,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
-import shoal.codec.base.Throttle;
 import shoal.codec.base.SeedSource;
+import shoal.codec.base.Throttle;
 
 /** A seeder of 300 files meets a tracker that dies, hangs and comes back. The tracker checks each message as a strict one would. */
 @Tag("network-seeds")

@@ -22,8 +22,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.PeerAddress;
 import shoal.codec.base.SeedSource;
-import shoal.testkit.sim.Simulation;
 import shoal.core.tracker.Tracker.Client;
+import shoal.testkit.sim.Simulation;
 
 @Tag("network-seeds")
 class TrackerSimTest {

@@ -14,10 +14,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.SeedSource;
-import shoal.testkit.sim.SimMachine;
-import shoal.testkit.sim.Simulation;
 import shoal.core.wake.Waking.Effect;
 import shoal.core.wake.Waking.Input;
+import shoal.testkit.sim.SimMachine;
+import shoal.testkit.sim.Simulation;
 
 @Tag("serving-seeds")
 class WakingSimTest {

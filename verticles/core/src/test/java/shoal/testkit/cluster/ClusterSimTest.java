@@ -13,13 +13,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.core.models.Pulls;
+import shoal.codec.base.SeedSource;
 import shoal.core.lifecycle.LifecycleEffect;
+import shoal.core.models.Pulls;
 import shoal.core.serving.CoordinatorEffect;
 import shoal.core.serving.EngineEffect;
 import shoal.core.serving.KvMover;
 import shoal.core.serving.RequestEvent;
-import shoal.codec.base.SeedSource;
 
 @Tag("cluster-seeds")
 class ClusterSimTest {

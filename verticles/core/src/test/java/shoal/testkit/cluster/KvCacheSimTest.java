@@ -17,11 +17,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Sampling;
 import shoal.core.serving.EngineInput;
 import shoal.core.serving.Request;
 import shoal.core.serving.RequestEvent;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Sampling;
 
 /** An agent's conversations with a model of 256 KiB a position, which is far more than a spare's memory holds. */
 class KvCacheSimTest {

@@ -13,10 +13,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.core.member.ControlPlane;
-import shoal.core.lifecycle.CoordinatorStatus;
-import shoal.testkit.cluster.Scenario.Kind;
 import shoal.codec.base.SeedSource;
+import shoal.core.lifecycle.CoordinatorStatus;
+import shoal.core.member.ControlPlane;
+import shoal.testkit.cluster.Scenario.Kind;
 
 /** Dozens of machines that all may coordinate, with the real reports, heartbeats, leases, placement and answers. */
 @Tag("office")

@@ -14,10 +14,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import shoal.codec.wire.Sampling;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.Request;
 import shoal.core.serving.RequestEvent;
-import shoal.codec.wire.Sampling;
 
 /** The clients of a simulated swarm with a model of 8 GB. Each answer is checked against the undisturbed one. */
 final class SimClients {

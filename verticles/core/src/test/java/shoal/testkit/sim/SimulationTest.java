@@ -1,7 +1,5 @@
 package shoal.testkit.sim;
 
-import shoal.codec.base.SeedSource;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -14,6 +12,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import shoal.codec.base.SeedSource;
 import shoal.codec.base.StateMachine;
 
 @Tag("serving-seeds")

@@ -7,6 +7,12 @@ import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.StageNeeds;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.Arithmetic;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.LayerWeights;
+import shoal.codec.gguf.TensorPlaces;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.CacheSetting;
 import shoal.engine.model.Corrections;
@@ -20,12 +26,6 @@ import shoal.engine.model.StageMemory;
 import shoal.engine.model.StageSettings;
 import shoal.engine.model.TensorSource;
 import shoal.engine.model.Weights;
-import shoal.codec.base.Arithmetic;
-import shoal.codec.base.LayerRange;
-import shoal.codec.base.MalformedException;
-import shoal.codec.gguf.Gguf;
-import shoal.codec.gguf.LayerWeights;
-import shoal.codec.gguf.TensorPlaces;
 
 /** Finds the architecture of a file, and opens its layers as a {@link Stage}. */
 public final class Architectures {

@@ -6,11 +6,11 @@ import java.util.stream.Stream;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.TensorPlaces;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
-import shoal.codec.base.LayerRange;
-import shoal.codec.gguf.TensorPlaces;
 
 /**
  * Attention in place of a residual sum. The layers form blocks, and x is the sum within the present one. A layer reads a mean of the

@@ -2,10 +2,10 @@ package shoal.engine.arch;
 
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** BERT (MiniLM, E5, bge, cross-encoders): learned positions, token types, and a LayerNorm after each residual sum. */
 public final class BertArchitecture implements Architecture {

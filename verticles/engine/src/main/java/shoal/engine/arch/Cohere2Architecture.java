@@ -3,12 +3,12 @@ package shoal.engine.arch;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** Command R7B and Command A: attention and feed-forward read the same norm. Only the layers with a window have rope. */
 final class Cohere2Architecture implements Architecture {

@@ -2,12 +2,12 @@ package shoal.engine.arch;
 
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** DeepSeek V2, V3 and R1, Kimi K2, GLM-4.7-Flash and Mistral Small 4: {@link LatentAttention} and experts. */
 record DeepSeek2Architecture(String name) implements Architecture {

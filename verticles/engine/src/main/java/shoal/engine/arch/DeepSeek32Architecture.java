@@ -3,12 +3,12 @@ package shoal.engine.arch;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /**
  * DeepSeek V3.2 and GLM 5 to 5.2: DeepSeek V3, whose attention sees only what an {@link Indexer} has chosen.

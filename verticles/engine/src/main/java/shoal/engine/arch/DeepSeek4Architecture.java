@@ -2,12 +2,12 @@ package shoal.engine.arch;
 
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** DeepSeek V4: four residual streams with {@link HyperConnections}, around {@link CompressedAttention} and experts. */
 final class DeepSeek4Architecture implements Architecture {

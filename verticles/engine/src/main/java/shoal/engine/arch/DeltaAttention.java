@@ -5,10 +5,10 @@ import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
+import shoal.codec.base.MalformedException;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
-import shoal.codec.base.MalformedException;
 
 /** Kimi Delta Attention (Kimi Linear report, section 3): Gated DeltaNet in which each value of a key has a decay of its own. */
 record DeltaAttention(int heads, int size, int taps) {

@@ -4,10 +4,10 @@ import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** ERNIE 4.5: Llama's layers, or with routed and shared experts in every so many of the later ones. */
 record Ernie45Architecture(String name) implements Architecture {

@@ -8,12 +8,12 @@ import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
-import shoal.engine.model.Corrections;
-import shoal.engine.model.MetadataKeys;
-import shoal.engine.model.ModelConfig;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.model.Corrections;
+import shoal.engine.model.MetadataKeys;
+import shoal.engine.model.ModelConfig;
 
 /** The feed-forward blocks of mixtures of experts. They read a layer's input and write its delta. */
 final class Experts {

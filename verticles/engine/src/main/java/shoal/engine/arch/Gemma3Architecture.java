@@ -6,11 +6,11 @@ import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
+import shoal.engine.arch.CheckpointFamily.Trait;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.engine.arch.CheckpointFamily.Trait;
-import shoal.codec.base.LayerRange;
 
 /**
  * Gemma 3: as Gemma 2 with norms of query and key heads instead of soft caps; five windowed layers, rotated by a base

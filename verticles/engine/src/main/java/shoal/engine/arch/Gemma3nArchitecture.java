@@ -5,13 +5,13 @@ import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
-import shoal.codec.base.MalformedException;
 
 /**
  * Gemma 3n: Gemma 4's E2B with AltUp (Baykal et al. 2023). A layer computes one of four streams, and predicts and corrects all. The

@@ -6,14 +6,14 @@ import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.TensorPlaces;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.PictureRow;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
-import shoal.codec.gguf.TensorPlaces;
 
 /** Gemma 4: dense, with experts beside a dense block (26B-A4B), or with an embedding for each layer (E2B, E4B). */
 final class Gemma4Architecture implements Architecture {

@@ -8,11 +8,11 @@ import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.TensorPlaces;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
-import shoal.codec.base.MalformedException;
-import shoal.codec.gguf.TensorPlaces;
 
 /**
  * Gemma 4's separate draft file, as the model's draft block. Its few narrow layers have only queries. They attend to the keys and values

@@ -11,10 +11,10 @@ import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.Slot;
+import shoal.codec.base.MalformedException;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
-import shoal.codec.base.MalformedException;
 
 /**
  * The attention of Gemma 4 and 3n. Their last layers read the keys and values of the last two that own any. Where a cut parts them,

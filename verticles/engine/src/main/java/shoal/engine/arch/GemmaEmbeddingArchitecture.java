@@ -1,10 +1,10 @@
 package shoal.engine.arch;
 
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** EmbeddingGemma: Gemma 3's layers, attending in both directions. */
 final class GemmaEmbeddingArchitecture implements Architecture {

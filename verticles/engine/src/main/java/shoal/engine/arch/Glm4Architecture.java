@@ -3,10 +3,10 @@ package shoal.engine.arch;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** GLM 4 0414 and Z1, and the text of GLM 4V: a norm before and after each block, and rope on half a head. */
 final class Glm4Architecture implements Architecture {

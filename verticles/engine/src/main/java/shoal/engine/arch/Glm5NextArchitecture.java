@@ -3,12 +3,12 @@ package shoal.engine.arch;
 import java.util.function.Consumer;
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /**
  * GLM-5.3-Flash: {@link HyperConnections} around {@link DeltaAttention} in most layers, and around {@link LatentAttention} with an

@@ -3,11 +3,11 @@ package shoal.engine.arch;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** gpt-oss: experts with biases and a clamped gate, attention sinks, a window on even layers. */
 final class GptOssArchitecture implements Architecture {

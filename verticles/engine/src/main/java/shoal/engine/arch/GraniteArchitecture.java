@@ -7,11 +7,11 @@ import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /**
  * Granite 3 and 4, dense or with experts: embedding, residual branches, scores and logits have factors of their own. The hybrids have

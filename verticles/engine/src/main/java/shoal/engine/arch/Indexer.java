@@ -10,11 +10,11 @@ import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.TensorInfo;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
-import shoal.codec.base.MalformedException;
-import shoal.codec.gguf.TensorInfo;
 
 /**
  * The indexer of DeepSeek's sparse attention (DeepSeek-V3.2 report, section 2.1), which chooses the positions that a token sees. A

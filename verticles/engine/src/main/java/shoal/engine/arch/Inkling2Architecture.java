@@ -10,15 +10,15 @@ import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.LayerLoop;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
-import shoal.codec.base.MalformedException;
-import shoal.codec.gguf.Gguf;
-import shoal.codec.gguf.LayerLoop;
 
 /**
  * Inkling 2, text. Each block reads an {@link AttentionResiduals attention over the earlier layers' sums}, and its result passes a short

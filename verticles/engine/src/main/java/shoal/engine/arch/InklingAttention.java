@@ -8,10 +8,10 @@ import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RelativeAttention;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
+import shoal.codec.base.MalformedException;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
-import shoal.codec.base.MalformedException;
 
 /**
  * The attention of one layer of Inkling 2. It has no rope, but a {@link RelativeAttention bias by distance}. Keys and values pass a short

@@ -11,10 +11,10 @@ import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
+import shoal.codec.base.MalformedException;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
-import shoal.codec.base.MalformedException;
 
 /**
  * Multi-head latent attention (DeepSeek-V2 report, section 2.1), which keeps one row for all heads. Files from before April 2025 lack

@@ -10,10 +10,10 @@ import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
+import shoal.codec.base.MalformedException;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Pooling;
-import shoal.codec.base.MalformedException;
 
 /**
  * The usual blocks of one layer; a family's file calls them in its order. They share three buffers: x, the residual

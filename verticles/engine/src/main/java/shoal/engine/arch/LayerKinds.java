@@ -2,11 +2,11 @@ package shoal.engine.arch;
 
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CachePart;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
-import shoal.codec.base.LayerRange;
-import shoal.codec.base.MalformedException;
 
 /** Reads the keys by which the attention of a model's layers differs. */
 final class LayerKinds {

@@ -10,12 +10,12 @@ import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** LFM2, dense or with experts: most layers have a short gated convolution in place of attention. */
 record Lfm2Architecture(String name) implements Architecture {

@@ -8,12 +8,12 @@ import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** Llama 4: three layers attend within chunks, and the fourth to everything, without rope. A token's one expert is weighted at its input. */
 final class Llama4Architecture implements Architecture {

@@ -6,13 +6,13 @@ import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
+import shoal.engine.arch.CheckpointFamily.Trait;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.PictureRow;
 import shoal.engine.model.Weights;
-import shoal.engine.arch.CheckpointFamily.Trait;
-import shoal.codec.base.LayerRange;
 
 /** Llama 2 and 3, Mistral, TinyLlama, SmolLM2, and Mixtral's experts (llama.cpp, architecture llama). */
 final class LlamaArchitecture implements Convertible {

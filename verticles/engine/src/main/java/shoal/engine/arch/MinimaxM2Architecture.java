@@ -4,10 +4,10 @@ import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** MiniMax M2: one norm over all heads of queries and of keys, and experts that are chosen by sigmoid. */
 final class MinimaxM2Architecture implements Architecture {

@@ -6,12 +6,12 @@ import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
-import shoal.codec.base.MalformedException;
 
 /** ModernBERT: a norm before each block, rope, a gated feed-forward block, and a window in two of three layers. */
 final class ModernBertArchitecture implements Architecture {

@@ -9,12 +9,12 @@ import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** Nemotron-H and Nemotron 3: a layer is Mamba-2, attention without rope, or a feed-forward block with squared ReLU. */
 record NemotronHArchitecture(String name) implements Architecture {

@@ -3,10 +3,10 @@ package shoal.engine.arch;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** nomic-embed-text 1 and 1.5: BERT with RoPE in place of learned positions, and SwiGLU. */
 final class NomicBertArchitecture implements Architecture {

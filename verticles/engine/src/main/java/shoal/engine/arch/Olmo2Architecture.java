@@ -3,12 +3,12 @@ package shoal.engine.arch;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** OLMo 2 and 3: norms come after each block. OLMo 3 has a window, without rope scaling, in three of four layers. */
 final class Olmo2Architecture implements Architecture {

@@ -3,10 +3,10 @@ package shoal.engine.arch;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** Phi 1 to 2: attention and a feed-forward block without gate read the same LayerNorm. */
 final class Phi2Architecture implements Architecture {

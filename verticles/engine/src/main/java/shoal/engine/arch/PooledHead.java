@@ -5,11 +5,11 @@ import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.TensorInfo;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.Pooling;
 import shoal.engine.model.Weights;
-import shoal.codec.base.MalformedException;
-import shoal.codec.gguf.TensorInfo;
 
 /** Ends the program of an embedding model or a reranker: pooling, then dense layers and a classifier where the file has them. */
 final class PooledHead {

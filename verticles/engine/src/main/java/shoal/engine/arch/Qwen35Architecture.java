@@ -4,12 +4,12 @@ import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** Qwen 3.5 to 3.8 and Qwen3-Next: Gated DeltaNet, and gated attention in every fourth layer. */
 record Qwen35Architecture(String name) implements Architecture {

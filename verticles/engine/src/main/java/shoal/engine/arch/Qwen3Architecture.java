@@ -6,10 +6,10 @@ import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
+import shoal.engine.arch.CheckpointFamily.Trait;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.engine.arch.CheckpointFamily.Trait;
-import shoal.codec.base.LayerRange;
 
 /** Qwen 3: queries and keys are normed head by head before they are turned. */
 final class Qwen3Architecture implements Convertible {

@@ -3,11 +3,11 @@ package shoal.engine.arch;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.Gguf;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
-import shoal.codec.gguf.Gguf;
 
 /** Qwen 3 with experts, whose shares are made to add up to 1. */
 final class Qwen3MoeArchitecture implements Architecture {

@@ -2,12 +2,12 @@ package shoal.engine.arch;
 
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** Qwen3-VL: Qwen 3, dense or with experts, with three positions for each token of a picture. */
 record Qwen3VlArchitecture(String name) implements Architecture {

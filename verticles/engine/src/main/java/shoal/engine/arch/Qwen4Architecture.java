@@ -10,12 +10,12 @@ import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Architecture;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
 
 /** Qwen 3.8 Flash-Next: Qwen 3.5 with four gated residual streams, attention to chosen blocks, and an {@link NgramEmbedding}. */
 final class Qwen4Architecture implements Architecture {

@@ -3,11 +3,11 @@ package shoal.engine.arch;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.RopeTable;
+import shoal.codec.base.MalformedException;
 import shoal.engine.model.Corrections;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.codec.base.MalformedException;
 
 /** How positions become angles: base, linear scaling, factors per pair, YaRN. */
 final class Ropes {

@@ -13,10 +13,10 @@ import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.gguf.Overlay;
 import shoal.engine.model.MetadataKeys;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.codec.gguf.Overlay;
 
 /**
  * Adds operations to a program, with tensors whose names have one prefix and lack {@code .weight}. A result goes to the slot that is

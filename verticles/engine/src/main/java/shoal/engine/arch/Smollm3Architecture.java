@@ -6,10 +6,10 @@ import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
+import shoal.engine.arch.CheckpointFamily.Trait;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Weights;
-import shoal.engine.arch.CheckpointFamily.Trait;
-import shoal.codec.base.LayerRange;
 
 /** SmolLM3: every fourth layer does not turn its queries and keys. */
 final class Smollm3Architecture implements Convertible {

@@ -14,14 +14,14 @@ import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.Gguf;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.PictureRow;
 import shoal.engine.model.Pooling;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
-import shoal.codec.base.MalformedException;
-import shoal.codec.gguf.Gguf;
 
 /**
  * The beginning and the end of a stage's program; a family's file puts its {@link Layer}s between them. It unpacks and packs the rows

@@ -4,6 +4,11 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.TensorInfo;
+import shoal.codec.gguf.TensorPlaces;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageArithmetic;
@@ -11,11 +16,6 @@ import shoal.engine.model.StageMemory;
 import shoal.engine.model.StageSettings;
 import shoal.engine.model.TensorSource;
 import shoal.engine.model.Weights;
-import shoal.codec.base.LayerRange;
-import shoal.codec.base.MalformedException;
-import shoal.codec.gguf.Gguf;
-import shoal.codec.gguf.TensorInfo;
-import shoal.codec.gguf.TensorPlaces;
 
 /** Finds what a file holds beside its layers. No result depends on it, so what cannot be used is ignored. */
 record StageExtras(TensorSource source, ModelLayout layout, StageSettings settings) {

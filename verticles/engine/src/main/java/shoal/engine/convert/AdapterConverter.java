@@ -9,13 +9,13 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
-import shoal.engine.make.FileType;
-import shoal.engine.make.ModelWriter;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.Overlay;
+import shoal.engine.make.FileType;
+import shoal.engine.make.ModelWriter;
 
 /** Converts a LoRA adapter that PEFT or MLX has saved to a GGUF {@link Overlay} for one model. */
 public final class AdapterConverter {

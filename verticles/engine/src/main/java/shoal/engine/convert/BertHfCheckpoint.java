@@ -5,13 +5,13 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
 import java.util.Set;
-import shoal.engine.convert.HfTensorMapper.Transform;
-import shoal.engine.model.ModelConfig;
-import shoal.engine.model.Pooling;
-import shoal.engine.arch.BertArchitecture;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.MetadataValue;
+import shoal.engine.arch.BertArchitecture;
+import shoal.engine.convert.HfTensorMapper.Transform;
+import shoal.engine.model.ModelConfig;
+import shoal.engine.model.Pooling;
 
 /** A BERT checkpoint: an embedding model, or a cross-encoder with its pooler and classifier. */
 final class BertHfCheckpoint implements HfCheckpoint {

@@ -5,9 +5,9 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
-import shoal.codec.text.TokenizerRules;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.MetadataValue;
+import shoal.codec.text.TokenizerRules;
 
 /** Converts the vocabulary and merges of tokenizer.json, or of vocab.json and merges.txt. */
 final class BpeVocabularyConverter {

@@ -2,8 +2,8 @@ package shoal.engine.convert;
 
 import java.util.BitSet;
 import java.util.List;
-import shoal.engine.model.ModelConfig;
 import shoal.codec.base.LayerRange;
+import shoal.engine.model.ModelConfig;
 
 /** The sizes that the config.json of every decoder has. */
 record DecoderDimensions(

@@ -4,11 +4,11 @@ import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 import java.util.TreeMap;
-import shoal.engine.convert.HfTensorMapper.Transform;
-import shoal.engine.model.ModelConfig;
+import shoal.codec.gguf.MetadataValue;
 import shoal.engine.arch.CheckpointFamily;
 import shoal.engine.arch.CheckpointFamily.Trait;
-import shoal.codec.gguf.MetadataValue;
+import shoal.engine.convert.HfTensorMapper.Transform;
+import shoal.engine.model.ModelConfig;
 
 /** A checkpoint of a {@link CheckpointFamily}: a text generator, or an embedding model that was made from one. */
 record DecoderHfCheckpoint(HfCheckpointFolder folder, HfConfigConverter config) implements HfCheckpoint {

@@ -7,9 +7,9 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.gguf.MetadataValue;
 import shoal.engine.convert.HfTensorMapper.Transform;
 import shoal.engine.model.ModelConfig;
-import shoal.codec.gguf.MetadataValue;
 
 /** The text model in a checkpoint of Gemma 4, in any of its forms. */
 final class Gemma4HfCheckpoint implements HfCheckpoint {

@@ -5,9 +5,9 @@ import java.util.List;
 import java.util.SequencedMap;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
-import shoal.engine.arch.Architectures;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
+import shoal.engine.arch.Architectures;
 
 /** Collects the GGUF keys {@code <architecture>.…} in the order in which they are set. */
 record GgufArchitectureMetadata(String architecture, SequencedMap<String, MetadataValue> metadata) {

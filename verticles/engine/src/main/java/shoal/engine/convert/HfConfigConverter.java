@@ -7,12 +7,12 @@ import java.util.Locale;
 import java.util.SequencedMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import shoal.engine.model.ModelConfig;
-import shoal.engine.arch.Architectures;
-import shoal.engine.arch.CheckpointFamily;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
+import shoal.engine.arch.Architectures;
+import shoal.engine.arch.CheckpointFamily;
+import shoal.engine.model.ModelConfig;
 
 /**
  * Converts a config.json to GGUF metadata. A setting that the architecture would not honour is refused, never dropped.

@@ -14,11 +14,11 @@ import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import shoal.engine.make.FileType;
-import shoal.engine.make.ModelWriter;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.make.FileType;
+import shoal.engine.make.ModelWriter;
 
 /** A checkpoint's tensors under their GGUF names and in GGUF's layout. The stored tensors must be exactly those that config.json implies. */
 final class HfTensorMapper implements ModelWriter.Source {

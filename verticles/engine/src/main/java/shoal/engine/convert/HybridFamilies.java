@@ -4,10 +4,10 @@ import java.util.List;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import shoal.engine.model.ModelConfig;
-import shoal.engine.model.Pooling;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.MetadataValue;
+import shoal.engine.model.ModelConfig;
+import shoal.engine.model.Pooling;
 
 /** The {@link RenamedFamily renamed families} that have convolutions or recurrences beside attention, and the encoders. */
 final class HybridFamilies {

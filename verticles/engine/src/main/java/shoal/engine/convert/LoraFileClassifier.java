@@ -10,13 +10,13 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
-import shoal.codec.text.ChatTemplate;
-import shoal.codec.text.TokenizerRules;
-import shoal.codec.text.jinja.TemplateException;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.MetadataValue;
+import shoal.codec.text.ChatTemplate;
+import shoal.codec.text.TokenizerRules;
+import shoal.codec.text.jinja.TemplateException;
 
 /** Classifies each file that a trainer has saved beside a LoRA adapter's tensors. */
 record LoraFileClassifier(HfCheckpointFolder folder, Gguf model, Consumer<String> notes) {

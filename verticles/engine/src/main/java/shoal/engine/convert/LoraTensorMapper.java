@@ -17,14 +17,14 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.model.MetadataKeys;
-import shoal.engine.arch.Architectures;
-import shoal.engine.arch.CheckpointFamily;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.Overlay;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.arch.Architectures;
+import shoal.engine.arch.CheckpointFamily;
+import shoal.engine.model.MetadataKeys;
 
 /** Maps each tensor of a trainer's LoRA file: it is applied, changes nothing, or is refused by name. A factor's scale goes into its B. */
 final class LoraTensorMapper {

@@ -6,12 +6,12 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.make.FileType;
-import shoal.engine.make.ModelQuantizer;
-import shoal.engine.make.ModelWriter;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.GgufWriter;
+import shoal.engine.make.FileType;
+import shoal.engine.make.ModelQuantizer;
+import shoal.engine.make.ModelWriter;
 
 /**
  * Converts a folder of safetensors to one GGUF file. The output depends only on the contents of the files and on the type.

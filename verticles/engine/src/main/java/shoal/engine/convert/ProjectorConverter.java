@@ -6,12 +6,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.gguf.GgufWriter;
+import shoal.codec.gguf.MetadataValue;
+import shoal.engine.arch.CheckpointFamily;
 import shoal.engine.convert.HfTensorMapper.Transform;
 import shoal.engine.make.FileType;
 import shoal.engine.make.ModelWriter;
-import shoal.engine.arch.CheckpointFamily;
-import shoal.codec.gguf.GgufWriter;
-import shoal.codec.gguf.MetadataValue;
 
 /** Converts the vision encoder in a checkpoint of SmolVLM or Idefics 3 to a projector file in llama.cpp's layout. */
 public final class ProjectorConverter {

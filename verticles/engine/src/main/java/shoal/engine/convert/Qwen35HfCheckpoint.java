@@ -7,10 +7,10 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.convert.HfTensorMapper.Transform;
-import shoal.engine.model.ModelConfig;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.MetadataValue;
+import shoal.engine.convert.HfTensorMapper.Transform;
+import shoal.engine.model.ModelConfig;
 
 /** A checkpoint of Qwen 3.5, dense or with experts, with its draft block. */
 final class Qwen35HfCheckpoint implements HfCheckpoint {

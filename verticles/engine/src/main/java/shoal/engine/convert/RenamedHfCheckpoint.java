@@ -4,12 +4,12 @@ import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
-import shoal.engine.generate.HeaderCheck;
-import shoal.engine.arch.Architectures;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
+import shoal.engine.arch.Architectures;
+import shoal.engine.generate.HeaderCheck;
 
 /** A checkpoint of a {@link RenamedFamily}. */
 record RenamedHfCheckpoint(HfCheckpointFolder folder, RenamedFamily family, RenamedSettings settings)

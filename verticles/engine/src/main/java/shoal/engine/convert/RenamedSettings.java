@@ -7,8 +7,8 @@ import java.util.function.IntPredicate;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import shoal.engine.model.ModelConfig;
 import shoal.codec.base.LayerRange;
+import shoal.engine.model.ModelConfig;
 
 /** The config.json of a {@link RenamedFamily}, and the GGUF keys that its row makes of it. */
 final class RenamedSettings {

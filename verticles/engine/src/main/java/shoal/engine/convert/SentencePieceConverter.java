@@ -8,10 +8,10 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import shoal.codec.text.TokenizerRules.AddedToken;
-import shoal.codec.text.TokenizerRules.Spaces;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.MetadataValue;
+import shoal.codec.text.TokenizerRules.AddedToken;
+import shoal.codec.text.TokenizerRules.Spaces;
 
 /** Converts a tokenizer.model, which is a ModelProto of SentencePiece in the wire format of protocol buffers. */
 final class SentencePieceConverter {

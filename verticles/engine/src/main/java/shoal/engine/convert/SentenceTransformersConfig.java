@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import shoal.engine.model.Pooling;
 import shoal.codec.base.MalformedException;
+import shoal.engine.model.Pooling;
 
 /** Reads what sentence-transformers saves beside a model: its pooling, and the length to which it cuts texts. */
 final class SentenceTransformersConfig {

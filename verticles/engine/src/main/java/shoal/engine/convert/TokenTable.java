@@ -9,9 +9,9 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.text.TokenizerRules.AddedToken;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.MetadataValue;
+import shoal.codec.text.TokenizerRules.AddedToken;
 
 /** The tokens of a model, one for each row of its embedding matrix. Rows that no token claims become padding. */
 final class TokenTable {

@@ -3,8 +3,8 @@ package shoal.engine.convert;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import shoal.codec.text.TokenizerRules.Spaces;
 import shoal.codec.base.MalformedException;
+import shoal.codec.text.TokenizerRules.Spaces;
 
 /**
  * The steps that a tokenizer applies to text before BPE, recognised from the structure of tokenizer.json. The file's regular expressions are

@@ -9,9 +9,9 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.function.Function;
 import java.util.stream.IntStream;
-import shoal.codec.text.TokenizerRules;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.MetadataValue;
+import shoal.codec.text.TokenizerRules;
 
 /** Makes the GGUF keys {@code tokenizer.*} from a checkpoint's tokenizer files. Where the files disagree, tokenizer.json decides. */
 final class TokenizerMetadata {

@@ -6,9 +6,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
-import shoal.codec.text.TokenizerRules;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.MetadataValue;
+import shoal.codec.text.TokenizerRules;
 
 /** Makes the GGUF keys {@code tokenizer.*} of a BERT checkpoint, from tokenizer.json or vocab.txt. */
 final class WordPieceConverter {

@@ -18,10 +18,10 @@ import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import shoal.bridge.library.Windows;
-import shoal.engine.model.ModelFile;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.model.ModelFile;
 
 /** Reads experts from the model's own file. */
 public final class DiskExperts implements ExpertSource {

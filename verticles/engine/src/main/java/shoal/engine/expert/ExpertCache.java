@@ -22,7 +22,6 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.expert.CachedExpert.State;
 import shoal.bridge.kernel.ExpertPaging;
 import shoal.bridge.kernel.LateExperts;
 import shoal.bridge.kernel.SequenceMemory;
@@ -31,6 +30,7 @@ import shoal.codec.expert.ExpertCounts;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.core.expert.ExpertSlots;
+import shoal.engine.expert.CachedExpert.State;
 
 /**
  * A bounded cache of a stage's experts, with the threads that fill it. Experts that a token waits for load first, then

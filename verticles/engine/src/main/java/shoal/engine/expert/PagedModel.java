@@ -5,11 +5,11 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.ArrivingRows;
 import shoal.bridge.kernel.PagedWeights;
-import shoal.engine.model.TensorSource;
 import shoal.codec.base.LayerRange;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.model.TensorSource;
 
 /** A model whose routed experts come from a cache; all other tensors come from the source. The caller owns both. */
 public record PagedModel(TensorSource source, ExpertCache cache) implements TensorSource {

@@ -1,7 +1,5 @@
 package shoal.engine.generate;
 
-import shoal.codec.base.ContextLengths;
-
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -10,15 +8,16 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
-import shoal.engine.model.ModelConfig;
-import shoal.engine.model.ModelLayout;
-import shoal.engine.arch.Architectures;
+import shoal.codec.base.ContextLengths;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.core.placement.CutCosts;
 import shoal.core.placement.MemoryAccount;
 import shoal.core.placement.PlacementPlan;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.ModelConfig;
+import shoal.engine.model.ModelLayout;
 
 /** What a sequence takes in the stages of a model, and what travels between them, from the model's metadata alone. */
 public record ContextMemory(ModelConfig config, ModelLayout layout, CacheType type) {

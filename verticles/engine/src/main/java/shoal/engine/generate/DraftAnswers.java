@@ -4,12 +4,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.sampling.TokenHistory;
 import shoal.codec.text.Tokenizer;
 import shoal.codec.text.grammar.Grammar;
 import shoal.codec.text.grammar.GrammarMatcher;
-import shoal.core.draft.Proposal;
 import shoal.codec.wire.Sampling;
+import shoal.core.draft.Proposal;
+import shoal.engine.sampling.TokenHistory;
 
 /** Answers a {@link DraftPolicy}'s questions for one generation: from its grammar where that leaves no choice, and else from a draft model. */
 public final class DraftAnswers {

@@ -1,14 +1,14 @@
 package shoal.engine.generate;
 
 import shoal.bridge.kernel.CacheType;
-import shoal.engine.model.StageMemory;
-import shoal.engine.arch.Architectures;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.Gguf;
 import shoal.codec.text.Tokenizer;
 import shoal.codec.text.Tokenizers;
-import shoal.codec.base.MalformedException;
 import shoal.core.draft.DraftPolicy;
-import shoal.codec.gguf.Gguf;
 import shoal.core.scheduling.SnapshotPlan;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.StageMemory;
 
 /** What a model's header says about it as the sibling of a larger one, for which it would draft. */
 public final class DraftModels {

@@ -6,12 +6,12 @@ import java.util.stream.Collectors;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.group.Cut;
 import shoal.bridge.kernel.group.Packing;
-import shoal.engine.model.ModelConfig;
-import shoal.engine.model.ModelLayout;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.LayerWeights;
 import shoal.core.group.StageWork;
 import shoal.core.placement.CutCosts;
+import shoal.engine.model.ModelConfig;
+import shoal.engine.model.ModelLayout;
 
 /**
  * Estimates what a group's schedule asks for, from the model's metadata alone, since a coordinator has no tensors. It takes each layer for a

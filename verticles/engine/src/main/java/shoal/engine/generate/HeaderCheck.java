@@ -11,16 +11,6 @@ import java.util.stream.Stream;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
-import shoal.engine.model.AbsentTensors;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.ModelKeys;
-import shoal.engine.model.OverlaidModel;
-import shoal.engine.model.StageSettings;
-import shoal.engine.model.TensorSource;
-import shoal.engine.arch.Architectures;
-import shoal.codec.text.ChatTemplate;
-import shoal.codec.text.Tokenizers;
-import shoal.codec.text.jinja.TemplateException;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
@@ -28,6 +18,16 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.gguf.VocabularyFile;
+import shoal.codec.text.ChatTemplate;
+import shoal.codec.text.Tokenizers;
+import shoal.codec.text.jinja.TemplateException;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.AbsentTensors;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.ModelKeys;
+import shoal.engine.model.OverlaidModel;
+import shoal.engine.model.StageSettings;
+import shoal.engine.model.TensorSource;
 
 /** Finds from the header alone whether a model's layers can be built: every tensor's name, shape and type. */
 public final class HeaderCheck {

@@ -7,15 +7,15 @@ import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.sampling.TokenHistory;
 import shoal.codec.text.Tokenizer;
+import shoal.codec.wire.Sampling;
 import shoal.core.draft.Draft;
 import shoal.core.draft.DraftPolicy;
 import shoal.core.draft.LongestMatch;
 import shoal.core.draft.Proposal;
 import shoal.core.draft.Proposer;
 import shoal.core.scheduling.SnapshotPlan;
-import shoal.codec.wire.Sampling;
+import shoal.engine.sampling.TokenHistory;
 
 /** Applies a {@link DraftPolicy} to one generation in this process. */
 final class LocalDrafts {

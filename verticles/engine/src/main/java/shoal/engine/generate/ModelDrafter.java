@@ -3,16 +3,16 @@ package shoal.engine.generate;
 import java.util.Arrays;
 import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.MalformedException;
+import shoal.codec.text.Tokenizer;
+import shoal.codec.text.grammar.GrammarMatcher;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingState;
+import shoal.core.draft.DraftPolicy;
+import shoal.core.draft.Proposal;
 import shoal.engine.sampling.SampledToken;
 import shoal.engine.sampling.Sampler;
 import shoal.engine.sampling.TokenHistory;
-import shoal.codec.text.Tokenizer;
-import shoal.codec.text.grammar.GrammarMatcher;
-import shoal.codec.base.MalformedException;
-import shoal.core.draft.DraftPolicy;
-import shoal.core.draft.Proposal;
-import shoal.codec.wire.Sampling;
-import shoal.codec.wire.SamplingState;
 
 /**
  * Lets a smaller model with the same vocabulary guess (speculative decoding: Leviathan et al. 2023). It draws with the same random

@@ -7,15 +7,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.TopLogits;
+import shoal.codec.base.MalformedException;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.Slice;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Stage;
 import shoal.engine.sampling.SampledToken;
 import shoal.engine.sampling.Sampler;
 import shoal.engine.sampling.TokenHistory;
-import shoal.codec.base.MalformedException;
-import shoal.codec.wire.Sampling;
-import shoal.codec.wire.SamplingState;
-import shoal.codec.wire.Slice;
 
 /**
  * Guesses tokens with the block that a model carries for that (multi-token prediction: DeepSeek-V3 report, section 2.2). The block reads

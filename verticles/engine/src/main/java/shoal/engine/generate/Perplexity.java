@@ -6,12 +6,12 @@ import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
 import java.util.function.Consumer;
 import java.util.function.ObjIntConsumer;
+import shoal.codec.text.Tokenizer;
+import shoal.codec.text.Tokenizers;
+import shoal.engine.arch.Architectures;
 import shoal.engine.model.Batch;
 import shoal.engine.model.StageSettings;
 import shoal.engine.model.TensorSource;
-import shoal.engine.arch.Architectures;
-import shoal.codec.text.Tokenizer;
-import shoal.codec.text.Tokenizers;
 
 /**
  * How well a model foretells a text: e to the mean of -ln p over its tokens. Counted as llama.cpp's llama-perplexity does: the text's

@@ -1,9 +1,9 @@
 package shoal.engine.generate;
 
 import java.util.Arrays;
-import shoal.engine.sampling.TokenHistory;
 import shoal.core.draft.LongestMatch;
 import shoal.core.draft.Proposal;
+import shoal.engine.sampling.TokenHistory;
 
 /** Drafts without a second model. A {@link LocalGenerator} that is given it chooses among {@link LongestMatch}, the grammar and the draft block. */
 public final class PromptLookup implements Drafter {

@@ -5,13 +5,13 @@ import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.LayerLoop;
+import shoal.engine.arch.Architectures;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
 import shoal.engine.model.TensorSource;
-import shoal.engine.arch.Architectures;
-import shoal.codec.base.LayerRange;
-import shoal.codec.gguf.LayerLoop;
 
 /** Runs one sequence through the stages of a {@link Perplexity.Pipeline}. It owns the stages and the sequence's memory. */
 final class StageChain implements AutoCloseable {

@@ -23,6 +23,9 @@ import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.kernel.device.DeviceException;
 import shoal.bridge.kernel.ggml.GgmlKernels;
 import shoal.bridge.kernel.ggml.GgmlStage;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
+import shoal.engine.arch.Architectures;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomModel;
 import shoal.engine.make.RandomSource;
@@ -32,9 +35,6 @@ import shoal.engine.model.ModelFile;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
 import shoal.engine.model.TensorSource;
-import shoal.engine.arch.Architectures;
-import shoal.codec.base.LayerRange;
-import shoal.codec.base.MalformedException;
 
 /** Runs whole layers of random weights on a device, and on kernels that are known to be right. */
 record DeviceTrial(GgmlKernels device, Kernels reference, Runnable progress) {

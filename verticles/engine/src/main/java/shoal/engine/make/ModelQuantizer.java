@@ -13,10 +13,10 @@ import java.util.TreeMap;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.scalar.ScalarOperations;
-import shoal.engine.model.ModelFile;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.model.ModelFile;
 
 /**
  * Converts a model file to other tensor types. The result is the file that llama.cpp's llama-quantize writes, bit for

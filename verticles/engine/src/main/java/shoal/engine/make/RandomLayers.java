@@ -7,13 +7,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import shoal.bridge.library.LargePages;
-import shoal.engine.model.TensorSource;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.gguf.TensorPlaces;
+import shoal.engine.model.TensorSource;
 
 /** Layers of random weights that lie in memory only. They tell how fast a machine is before it has a model. */
 public final class RandomLayers implements TensorSource {

@@ -7,11 +7,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
-import shoal.engine.model.TensorSource;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.model.TensorSource;
 
 /**
  * A model of random weights in memory, for measuring: no file is needed. Large tensors repeat a few megabytes of random

@@ -1,10 +1,9 @@
 package shoal.engine.model;
 
-import shoal.bridge.library.UnreadableMemory;
-
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.function.Consumer;
+import shoal.bridge.library.UnreadableMemory;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
 

@@ -13,8 +13,6 @@ import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.model.Batch;
-import shoal.engine.model.Stage;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.core.prefix.PageHashes;
@@ -22,6 +20,8 @@ import shoal.core.prefix.PrefillMessage;
 import shoal.core.prefix.PrefixChoice;
 import shoal.core.prefix.PrefixHeader;
 import shoal.core.prefix.StateKind;
+import shoal.engine.model.Batch;
+import shoal.engine.model.Stage;
 
 /** Computes, saves and checks the state of a prefix. */
 public final class PrefixStates {

@@ -15,9 +15,9 @@ import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.host.HostSequence;
+import shoal.core.prefix.PrefillMessage;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Stage;
-import shoal.core.prefix.PrefillMessage;
 
 /** Prefills a prompt for another machine, and emits each layer's keys and values as soon as that layer is computed. */
 public final class RemotePrefiller implements AutoCloseable {

@@ -4,8 +4,8 @@ import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;
-import shoal.engine.model.PictureRow;
 import shoal.codec.base.PictureSpan;
+import shoal.engine.model.PictureRow;
 
 /** Gives a first stage the {@link PictureRow}s of any positions of one sequence, also those after its prompt. */
 public final class PictureFeed {

@@ -5,10 +5,10 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
-import shoal.codec.text.PictureMarks;
-import shoal.codec.text.Tokenizer;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.PictureSpan;
+import shoal.codec.text.PictureMarks;
+import shoal.codec.text.Tokenizer;
 
 /**
  * A prompt with a token 0 for each vector of its pictures. Its length is known before any picture is decoded.

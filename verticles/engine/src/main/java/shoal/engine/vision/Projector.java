@@ -18,9 +18,9 @@ import shoal.bridge.kernel.host.HostEncoder;
 import shoal.bridge.kernel.host.HostEncoder.Chunk;
 import shoal.bridge.kernel.host.HostEncoder.Rows;
 import shoal.bridge.kernel.host.HostKernels;
+import shoal.codec.base.MalformedException;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.TensorSource;
-import shoal.codec.base.MalformedException;
 
 /**
  * A projector that runs on CPU kernels of its own, or on a device. The caller owns its file, which must outlive it. This class is not

@@ -2,8 +2,8 @@ package shoal.engine.vision;
 
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.model.PictureRow;
 import shoal.codec.gguf.Gguf;
+import shoal.engine.model.PictureRow;
 
 /** The projectors that run, and how their text models take a picture. */
 public enum ProjectorKind {

@@ -7,10 +7,10 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.host.HostEncoder;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.host.HostWeights;
-import shoal.engine.model.TensorSource;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.model.TensorSource;
 
 /** A projector's sizes and tensors. Each tensor's shape is checked, and matrices stay where they are mapped. */
 final class VisionWeights {

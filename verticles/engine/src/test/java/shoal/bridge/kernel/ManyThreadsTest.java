@@ -8,13 +8,13 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.engine.arch.Architectures;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomSource;
 import shoal.engine.make.Recipe;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
 
 /** Long contexts and many threads divide attention and experts in other ways, none of which may change a bit. */
 @Tag("kernels")

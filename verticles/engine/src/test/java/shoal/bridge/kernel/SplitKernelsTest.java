@@ -12,17 +12,17 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.codec.SharedData;
-import shoal.engine.generate.LocalGenerator;
 import shoal.bridge.kernel.SplitKernels.Share;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.scalar.ScalarOperations;
+import shoal.codec.SharedData;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.GgmlType;
+import shoal.engine.arch.Architectures;
+import shoal.engine.generate.LocalGenerator;
 import shoal.engine.model.Batch;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.base.LayerRange;
-import shoal.codec.gguf.GgmlType;
 
 /** Wherever a stage is cut, it computes the same to the last bit. */
 class SplitKernelsTest {

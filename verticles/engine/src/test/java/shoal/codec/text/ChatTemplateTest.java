@@ -15,8 +15,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import shoal.codec.SharedData;
-import shoal.engine.model.ModelFile;
 import shoal.codec.text.jinja.TemplateException;
+import shoal.engine.model.ModelFile;
 import tools.jackson.databind.JsonNode;
 
 /** Prompts equal those of the reference engine on real templates, byte for byte. */

@@ -14,13 +14,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.SharedData;
-import shoal.engine.model.ModelFile;
-import shoal.codec.text.FillInTheMiddle.Excerpt;
-import shoal.codec.text.reply.ReplyDecoder;
-import shoal.codec.text.reply.ReplyEvent;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
+import shoal.codec.text.FillInTheMiddle.Excerpt;
+import shoal.codec.text.reply.ReplyDecoder;
+import shoal.codec.text.reply.ReplyEvent;
+import shoal.engine.model.ModelFile;
 
 /** The prompts are those of the families' model cards. */
 class FillInTheMiddleTest {

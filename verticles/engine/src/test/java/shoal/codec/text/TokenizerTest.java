@@ -24,14 +24,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.SharedData;
-import shoal.engine.make.FileType;
-import shoal.engine.make.RandomModel;
-import shoal.engine.make.Recipe;
-import shoal.engine.model.ModelFile;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
+import shoal.engine.make.FileType;
+import shoal.engine.make.RandomModel;
+import shoal.engine.make.Recipe;
+import shoal.engine.model.ModelFile;
 import tools.jackson.databind.JsonNode;
 
 /** Ids equal llama.cpp's on real vocabularies of each family. */

@@ -21,21 +21,21 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.engine.generate.HeaderCheck;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.device.Devices;
 import shoal.bridge.kernel.ggml.GgmlBuilds;
-import shoal.engine.make.FileType;
-import shoal.engine.make.ModelWriter;
-import shoal.engine.model.EmbeddingChain;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.StageSettings;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.Overlay;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.generate.HeaderCheck;
+import shoal.engine.make.FileType;
+import shoal.engine.make.ModelWriter;
+import shoal.engine.model.EmbeddingChain;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.StageSettings;
 
 /** A model with a LoRA adapter gives the logits of the model into which that adapter is merged. */
 class AdapterTest {

@@ -9,11 +9,11 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.codec.base.LayerRange;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
 import shoal.engine.model.TensorSource;
-import shoal.codec.base.LayerRange;
 import tools.jackson.databind.JsonNode;
 
 /** A model that is cut into stages, for tests. */

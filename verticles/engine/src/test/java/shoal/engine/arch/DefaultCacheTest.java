@@ -15,12 +15,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
-import shoal.engine.generate.ContextMemory;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.Gguf;
+import shoal.engine.generate.ContextMemory;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomSource;
 import shoal.engine.make.Recipe;
@@ -28,8 +30,6 @@ import shoal.engine.model.Batch;
 import shoal.engine.model.CacheSetting;
 import shoal.engine.model.ModelLayout;
 import shoal.engine.model.StageSettings;
-import shoal.codec.base.LayerRange;
-import shoal.codec.gguf.Gguf;
 
 /** Which models get an int8 KV cache by default, and that each family computes rightly with it. */
 class DefaultCacheTest {

@@ -12,14 +12,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.SequencedMap;
 import java.util.function.Predicate;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.OverlaidModel;
-import shoal.engine.model.TensorSource;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.OverlaidModel;
+import shoal.engine.model.TensorSource;
 
 /** A model in memory, whose keys and tensors a test changes. */
 final class EditedModel {

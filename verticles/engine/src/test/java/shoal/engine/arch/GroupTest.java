@@ -32,8 +32,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.engine.Publishers;
-import shoal.codec.SharedData;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
@@ -47,6 +45,14 @@ import shoal.bridge.kernel.host.HeldRows;
 import shoal.bridge.kernel.host.HelperStage;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.host.Offload;
+import shoal.codec.SharedData;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.LayerLoop;
+import shoal.codec.gguf.TensorInfo;
+import shoal.codec.group.RowShares;
+import shoal.codec.group.Serves;
+import shoal.engine.Publishers;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomModel;
 import shoal.engine.make.Recipe;
@@ -56,12 +62,6 @@ import shoal.engine.model.PictureRow;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
 import shoal.engine.model.TensorSource;
-import shoal.codec.base.LayerRange;
-import shoal.codec.gguf.Gguf;
-import shoal.codec.gguf.LayerLoop;
-import shoal.codec.gguf.TensorInfo;
-import shoal.codec.group.RowShares;
-import shoal.codec.group.Serves;
 
 /** A group gives the bits of one process, whatever its size and whenever a helper dies. Each helper has only its own rows. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -394,7 +394,8 @@ class GroupTest {
                             MatrixDevice device = gpu.openMatrixDevice();
                             var chain = new Chain(file, settings)) {
                         List<float[]> alone = session(chain);
-                        try (var group = new Group(file, chain.last(), settings, RowShares.even(3), device, Serves.ALL)) {
+                        try (var group =
+                                new Group(file, chain.last(), settings, RowShares.even(3), device, Serves.ALL)) {
                             List<float[]> together = session(chain);
                             for (int i = 0; i < alone.size(); i++) {
                                 assertArrayEquals(alone.get(i), together.get(i), 1e-4f, "batch " + i);

@@ -20,7 +20,6 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
-import shoal.codec.SharedData;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
@@ -31,13 +30,14 @@ import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.SplitKernels;
 import shoal.bridge.kernel.cuda.CudaStandIn;
 import shoal.bridge.kernel.device.Devices;
+import shoal.codec.SharedData;
+import shoal.codec.text.Tokenizer;
+import shoal.codec.text.Tokenizers;
 import shoal.engine.model.Batch;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageMemory;
 import shoal.engine.model.StageSettings;
-import shoal.codec.text.Tokenizer;
-import shoal.codec.text.Tokenizers;
 import tools.jackson.databind.JsonNode;
 
 /** The tiny models of recent families give llama.cpp's logits, and the same bits however layers and texts are cut. */

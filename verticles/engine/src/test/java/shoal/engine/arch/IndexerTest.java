@@ -16,13 +16,13 @@ import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.device.Devices;
 import shoal.bridge.kernel.ggml.GgmlBuilds;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
 import shoal.engine.model.Batch;
 import shoal.engine.model.EmbeddingChain;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.codec.base.LayerRange;
-import shoal.codec.base.MalformedException;
 
 /** Which layers choose what a token sees, and what happens to a choice that travels. */
 class IndexerTest {

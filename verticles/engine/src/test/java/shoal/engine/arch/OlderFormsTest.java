@@ -22,21 +22,21 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.engine.generate.LocalGenerator;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.device.Devices;
-import shoal.engine.make.FileType;
-import shoal.engine.make.RandomModel;
-import shoal.engine.make.Recipe;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.StageSettings;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.generate.LocalGenerator;
+import shoal.engine.make.FileType;
+import shoal.engine.make.RandomModel;
+import shoal.engine.make.Recipe;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.StageSettings;
 
 /** A model in another form that llama.cpp loads gives the logits of its usual form, bit for bit. */
 class OlderFormsTest {

@@ -13,11 +13,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.ggml.GgmlBuilds;
-import shoal.engine.model.EmbeddingChain;
-import shoal.engine.model.StageSettings;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.model.EmbeddingChain;
+import shoal.engine.model.StageSettings;
 
 /** Files in NVFP4 have a factor beside each matrix and each expert. Matrices that are divided by theirs give the same logits. */
 class ScaledMatricesTest {

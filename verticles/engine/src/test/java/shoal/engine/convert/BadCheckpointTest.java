@@ -17,8 +17,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.engine.make.FileType;
 import shoal.codec.base.MalformedException;
+import shoal.engine.make.FileType;
 
 /** A checkpoint that cannot be converted is refused with its cause, and nothing is left behind. */
 class BadCheckpointTest {

@@ -18,12 +18,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.kernel.Kernels;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.Pooling;
-import shoal.engine.arch.Architectures;
+import shoal.codec.base.MalformedException;
 import shoal.codec.text.EmbeddingEncoder;
 import shoal.codec.text.Tokenizers;
-import shoal.codec.base.MalformedException;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.Pooling;
 import tools.jackson.databind.JsonNode;
 
 /** Converts the tiny checkpoints of convert/embeddings.json, and compares their results with those of sentence-transformers. */

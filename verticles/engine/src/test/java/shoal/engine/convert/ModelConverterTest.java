@@ -23,17 +23,17 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.engine.generate.LocalGenerator;
-import shoal.engine.generate.RecommendedSampling;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.codec.gguf.TensorInfo;
+import shoal.engine.arch.Architectures;
+import shoal.engine.generate.LocalGenerator;
+import shoal.engine.generate.RecommendedSampling;
 import shoal.engine.make.FileType;
 import shoal.engine.make.ModelQuantizer;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.gguf.TensorInfo;
 import tools.jackson.databind.JsonNode;
 
 /** Converted checkpoints have the tensors of llama.cpp's converter and compute transformers' logits. */

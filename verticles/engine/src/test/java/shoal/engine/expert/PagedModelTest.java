@@ -24,11 +24,18 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
-import shoal.codec.SharedData;
-import shoal.engine.generate.LocalGenerator;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.codec.SharedData;
+import shoal.codec.expert.ExpertCounts;
+import shoal.codec.expert.ExpertId;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.gguf.TensorInfo;
+import shoal.codec.wire.Sampling;
+import shoal.core.expert.ExpertSlots;
+import shoal.engine.arch.Architectures;
+import shoal.engine.generate.LocalGenerator;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomModel;
 import shoal.engine.make.Recipe;
@@ -36,13 +43,6 @@ import shoal.engine.model.ModelFile;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
 import shoal.engine.model.TensorSource;
-import shoal.engine.arch.Architectures;
-import shoal.codec.expert.ExpertCounts;
-import shoal.codec.expert.ExpertId;
-import shoal.codec.expert.ExpertRegistry;
-import shoal.core.expert.ExpertSlots;
-import shoal.codec.gguf.TensorInfo;
-import shoal.codec.wire.Sampling;
 
 /** Paging changes no bit. */
 final class PagedModelTest {

@@ -15,12 +15,12 @@ import shoal.bridge.kernel.KernelProvider;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.ffm.NativeProvider;
+import shoal.codec.wire.Sampling;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomModel;
 import shoal.engine.make.Recipe;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.StageSettings;
-import shoal.codec.wire.Sampling;
 
 /**
  * A decoded token leaves little for the garbage collector: small objects of each layer, nothing as wide as the model or its

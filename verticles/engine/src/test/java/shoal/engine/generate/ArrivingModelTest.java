@@ -27,6 +27,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.codec.base.ByteRange;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.LayerBytes;
+import shoal.codec.gguf.TensorInfo;
+import shoal.codec.wire.Sampling;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomModel;
 import shoal.engine.make.Recipe;
@@ -34,11 +39,6 @@ import shoal.engine.model.ArrivingBytes;
 import shoal.engine.model.ArrivingModel;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.StageSettings;
-import shoal.codec.base.ByteRange;
-import shoal.codec.gguf.Gguf;
-import shoal.codec.gguf.LayerBytes;
-import shoal.codec.gguf.TensorInfo;
-import shoal.codec.wire.Sampling;
 
 /** A model computes on a file that has only the bytes that were waited for, and NaNs in place of all others. */
 final class ArrivingModelTest {

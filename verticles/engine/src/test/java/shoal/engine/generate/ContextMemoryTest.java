@@ -10,15 +10,15 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.bridge.kernel.CacheType;
-import shoal.engine.make.FileType;
-import shoal.engine.make.RandomModel;
-import shoal.engine.make.Recipe;
-import shoal.engine.model.ModelFile;
-import shoal.engine.arch.Architectures;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.core.placement.CutCosts;
+import shoal.engine.arch.Architectures;
+import shoal.engine.make.FileType;
+import shoal.engine.make.RandomModel;
+import shoal.engine.make.Recipe;
+import shoal.engine.model.ModelFile;
 
 /** The planner counts layer by layer from a header, and a node counts the stage that it opens. */
 class ContextMemoryTest {

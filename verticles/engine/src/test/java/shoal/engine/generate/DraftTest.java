@@ -17,16 +17,16 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import shoal.codec.SharedData;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.StageSettings;
-import shoal.engine.sampling.TokenHistory;
+import shoal.codec.SharedData;
 import shoal.codec.text.Tokenizer;
 import shoal.codec.text.WordTokenizer;
 import shoal.codec.wire.Sampling;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.StageSettings;
+import shoal.engine.sampling.TokenHistory;
 
 /** Drafts, stop texts, shifts and kept contexts change how long it takes, and not a bit of what comes out. */
 class DraftTest {

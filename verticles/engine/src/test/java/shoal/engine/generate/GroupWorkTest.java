@@ -14,15 +14,15 @@ import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.group.GroupSchedule;
 import shoal.bridge.kernel.group.Packing;
 import shoal.bridge.kernel.group.Step;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.LayerWeights;
+import shoal.core.group.StageWork;
+import shoal.engine.arch.Architectures;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomModel;
 import shoal.engine.make.Recipe;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.base.LayerRange;
-import shoal.codec.gguf.LayerWeights;
-import shoal.core.group.StageWork;
 
 /** Holds the estimate from metadata to the schedule that a group really runs. */
 class GroupWorkTest {

@@ -25,18 +25,18 @@ import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.cuda.CudaStandIn;
 import shoal.bridge.kernel.device.Devices;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.TensorInfo;
+import shoal.codec.wire.ActivationCodec;
+import shoal.codec.wire.ActivationType;
+import shoal.engine.arch.Architectures;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomSource;
 import shoal.engine.make.Recipe;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.base.LayerRange;
-import shoal.codec.base.MalformedException;
-import shoal.codec.gguf.TensorInfo;
-import shoal.codec.wire.ActivationCodec;
-import shoal.codec.wire.ActivationType;
 
 /** Runs a tiny model whose activations pass 65,504, as a trained model's do, through every place that narrows a value. */
 class LargeActivationsTest {

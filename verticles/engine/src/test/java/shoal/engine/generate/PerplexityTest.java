@@ -8,10 +8,10 @@ import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import shoal.codec.SharedData;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.codec.SharedData;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.StageSettings;
 

@@ -9,13 +9,13 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
-import shoal.codec.SharedData;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.codec.SharedData;
+import shoal.codec.wire.Sampling;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.StageSettings;
-import shoal.codec.wire.Sampling;
 import tools.jackson.databind.JsonNode;
 
 /** Logits and greedy ids of random models equal llama.cpp's, within what the references' README allows. */

@@ -8,14 +8,14 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
-import shoal.codec.SharedData;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.codec.SharedData;
+import shoal.codec.wire.Sampling;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.StageSettings;
-import shoal.codec.wire.Sampling;
 import tools.jackson.databind.JsonNode;
 
 /** Greedy continuations of the trained models equal llama.cpp's, token for token. */

@@ -9,13 +9,13 @@ import org.junit.jupiter.params.provider.MethodSource;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
-import shoal.engine.model.AbsentTensors;
-import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.AbsentTensors;
+import shoal.engine.model.StageSettings;
 
 class AbsentTensorsTest {
     static Stream<String> recipes() {

@@ -20,18 +20,18 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
-import shoal.engine.generate.GenerationRequest;
-import shoal.engine.generate.LocalGenerator;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.scalar.ScalarOperations;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.wire.Sampling;
+import shoal.engine.arch.Architectures;
+import shoal.engine.generate.GenerationRequest;
+import shoal.engine.generate.LocalGenerator;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.StageSettings;
 
 /** Random models load and run, whatever the family and the type; and they are the same each time. */
 class RandomModelTest {

@@ -6,11 +6,11 @@ import java.lang.foreign.MemorySegment;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import shoal.engine.model.TensorSource;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.model.TensorSource;
 
 /** A model of any size whose weights are zeros that take neither disk nor memory. It is for plans, and not for results. */
 public final class SparseSource implements TensorSource, AutoCloseable {

@@ -12,8 +12,8 @@ import java.util.stream.Stream;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
-import shoal.engine.arch.Architectures;
 import shoal.codec.base.LayerRange;
+import shoal.engine.arch.Architectures;
 import tools.jackson.databind.JsonNode;
 
 /** Runs texts through the stages of an embedding model in this process. */

@@ -19,16 +19,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.codec.SharedData;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.arch.Architectures;
+import shoal.codec.SharedData;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.LayerBytes;
+import shoal.engine.arch.Architectures;
 
 /** Layers run from a file that has their bytes and holes elsewhere as they run from the whole file. */
 class SparseModelTest {

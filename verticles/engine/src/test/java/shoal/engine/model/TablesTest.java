@@ -6,14 +6,14 @@ import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.kernel.CacheType;
-import shoal.engine.make.FileType;
-import shoal.engine.make.RandomSource;
-import shoal.engine.make.Recipe;
-import shoal.engine.arch.Architectures;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.arch.Architectures;
+import shoal.engine.make.FileType;
+import shoal.engine.make.RandomSource;
+import shoal.engine.make.Recipe;
 
 /** Memory is not planned for the rows of a large table, by the planner or by the node. */
 class TablesTest {

@@ -12,12 +12,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.MalformedException;
 import shoal.engine.convert.ModelConverter;
 import shoal.engine.convert.ProjectorConverter;
 import shoal.engine.make.FileType;
 import shoal.engine.vision.ProjectorNames;
-import shoal.codec.base.Hash256;
-import shoal.codec.base.MalformedException;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.web.FileRepair;
 

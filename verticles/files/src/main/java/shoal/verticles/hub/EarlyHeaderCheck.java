@@ -7,12 +7,12 @@ import java.nio.file.Path;
 import java.util.Set;
 import java.util.function.Consumer;
 import shoal.bridge.kernel.scalar.ScalarOperations;
-import shoal.engine.arch.Architectures;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.arch.Architectures;
 
 /**
  * Reads a GGUF file's header while the file arrives, and warns once if Shoal cannot run the model. The download

@@ -15,11 +15,11 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.make.FileType;
 import shoal.codec.base.LinkText;
-import shoal.core.draft.SiblingSize;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.wire.ModelPreset;
+import shoal.core.draft.SiblingSize;
+import shoal.engine.make.FileType;
 import shoal.verticles.config.Suggestion;
 
 /** The short names of well-known models, as Ollama spells them, and their repositories on the hub. */

@@ -9,14 +9,14 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.convert.ModelConverter;
-import shoal.engine.make.FileType;
-import shoal.engine.make.ModelWriter;
-import shoal.engine.model.ModelFile;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SplitSet;
+import shoal.engine.convert.ModelConverter;
+import shoal.engine.make.FileType;
+import shoal.engine.make.ModelWriter;
+import shoal.engine.model.ModelFile;
 
 /**
  * The facts about a model that are known without its weights. A header that came from the hub has not been checked against a hash.

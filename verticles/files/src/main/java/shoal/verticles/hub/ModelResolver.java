@@ -18,14 +18,14 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.convert.AdapterConverter;
-import shoal.engine.convert.ModelConverter;
-import shoal.engine.make.FileType;
-import shoal.engine.vision.ProjectorNames;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.ModelName;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.wire.ModelPreset;
+import shoal.engine.convert.AdapterConverter;
+import shoal.engine.convert.ModelConverter;
+import shoal.engine.make.FileType;
+import shoal.engine.vision.ProjectorNames;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.web.RetryPolicy;
 

@@ -6,9 +6,9 @@ import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.MalformedException;
 import shoal.engine.convert.ModelConverter;
 import shoal.engine.make.FileType;
-import shoal.codec.base.MalformedException;
 
 /**
  * The folder of a source that a name points to.

@@ -1,7 +1,5 @@
 package shoal.verticles.hub;
 
-import shoal.codec.wire.GenerationFrame;
-
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -13,6 +11,7 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.ModelPreset;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;

@@ -6,11 +6,11 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
-import shoal.engine.convert.ModelConverter;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.engine.convert.ModelConverter;
 
 /** Finds the model among the files of a torrent, by the rules that hold for a folder. */
 public final class TorrentModelSelector {

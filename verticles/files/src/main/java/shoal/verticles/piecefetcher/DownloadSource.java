@@ -1,9 +1,5 @@
 package shoal.verticles.piecefetcher;
 
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.PieceFrame;
-
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.BitSet;
@@ -15,10 +11,12 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
+import shoal.codec.wire.Role;
 import shoal.core.swarm.PeerKey;
 import shoal.core.swarm.SourceClass;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.Role;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PooledBuffer;

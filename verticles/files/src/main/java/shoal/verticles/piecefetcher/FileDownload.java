@@ -1,11 +1,5 @@
 package shoal.verticles.piecefetcher;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -29,14 +23,17 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
+import shoal.codec.wire.SignedRecord;
+import shoal.codec.wire.Urgency;
 import shoal.core.swarm.Bitfield;
 import shoal.core.swarm.Download;
 import shoal.core.swarm.Precedence;
 import shoal.core.swarm.RateLimit;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.SignedRecord;
-import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.DhtMessage;

@@ -1,7 +1,5 @@
 package shoal.verticles.piecefetcher;
 
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Vertx;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -19,6 +17,10 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
+import shoal.codec.wire.Urgency;
 import shoal.core.swarm.Bitfield;
 import shoal.core.swarm.Download;
 import shoal.core.swarm.Download.Effect;
@@ -26,9 +28,6 @@ import shoal.core.swarm.Download.Input;
 import shoal.core.swarm.PeerKey;
 import shoal.core.swarm.Precedence;
 import shoal.core.swarm.RateLimit;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
@@ -404,15 +403,16 @@ final class PieceTransfer {
             vertx.executeBlocking(
                             () -> {
                                 try {
-                                    return store.pieces().write(
-                                            metainfo.piecesRoot(),
-                                            batch.stream()
-                                                    .mapToInt(Whole::piece)
-                                                    .toArray(),
-                                            batch.stream()
-                                                    .map(next -> next.data.bytes())
-                                                    .toList(),
-                                            forDiskAlone);
+                                    return store.pieces()
+                                            .write(
+                                                    metainfo.piecesRoot(),
+                                                    batch.stream()
+                                                            .mapToInt(Whole::piece)
+                                                            .toArray(),
+                                                    batch.stream()
+                                                            .map(next -> next.data.bytes())
+                                                            .toList(),
+                                                    forDiskAlone);
                                 } finally {
                                     batch.forEach(next -> next.data.close());
                                 }

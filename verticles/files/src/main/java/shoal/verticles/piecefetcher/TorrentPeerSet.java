@@ -1,7 +1,5 @@
 package shoal.verticles.piecefetcher;
 
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Context;
 import java.net.URI;
 import java.nio.ByteBuffer;
@@ -13,6 +11,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedMap;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.wire.PieceFrame;
 import shoal.core.swarm.Bitfield;
 import shoal.core.swarm.PeerKey;
 import shoal.verticles.driver.StateMachineDriver;

@@ -1,13 +1,12 @@
 package shoal.verticles.piecefetcher;
 
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Future;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;

@@ -1,9 +1,5 @@
 package shoal.verticles.piecefetcher;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.PieceFrame;
-
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -17,9 +13,11 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.core.swarm.Bitfield;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
+import shoal.core.swarm.Bitfield;
 import shoal.verticles.web.HttpDownloadClient;
 import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
@@ -86,8 +84,8 @@ final class WebSeed {
 
     private Frame metadata(Hash256 hash) throws IOException {
         return server.torrent(hash)
-                .<Frame>map(found ->
-                        new PieceFrame.Metadata(ByteBuffer.wrap(found.infoBytes()), ByteBuffer.wrap(found.pieceLayer())))
+                .<Frame>map(found -> new PieceFrame.Metadata(
+                        ByteBuffer.wrap(found.infoBytes()), ByteBuffer.wrap(found.pieceLayer())))
                 .orElseGet(() -> new ConnectionFrame.Refused(
                         ErrorCode.NOT_FOUND, "there is no .torrent beside it; fetch takes one by --torrent"));
     }
@@ -152,7 +150,10 @@ final class WebSeed {
                     + (seconds > 0 ? " and asks to wait " + seconds + " s" : "")
                     + (status == 401 || status == 403 ? "; it needs a valid login or a new link" : "");
             listener.failed(
-                    this, why, !refusal.isTransient() && question instanceof PieceFrame.Follow, Duration.ofSeconds(seconds));
+                    this,
+                    why,
+                    !refusal.isTransient() && question instanceof PieceFrame.Follow,
+                    Duration.ofSeconds(seconds));
         } else {
             listener.failed(
                     this,

@@ -1,7 +1,5 @@
 package shoal.verticles.pieceserver;
 
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -23,10 +21,11 @@ import org.slf4j.event.Level;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.PieceFrame;
 import shoal.core.swarm.Bans;
 import shoal.core.swarm.PeerKey;
 import shoal.core.swarm.UploadScheduler;
-import shoal.codec.wire.ErrorCode;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.driver.RateLimitedLog;
 import shoal.verticles.driver.StateMachineDriver;
@@ -369,7 +368,8 @@ final class PieceUploader {
             if (request.cancelled.nextClearBit(block) >= block + blocks) {
                 part.release();
             } else {
-                var frame = new PieceFrame.PieceData(request.asked.piecesRoot(), request.asked.firstBlock() + block, data);
+                var frame =
+                        new PieceFrame.PieceData(request.asked.piecesRoot(), request.asked.firstBlock() + block, data);
                 sent.add(request.session
                         .send(frame)
                         .onSuccess(_ -> scheduler.feed(new UploadScheduler.Input.Taken(request.session.key())))

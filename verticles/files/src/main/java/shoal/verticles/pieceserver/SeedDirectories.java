@@ -181,7 +181,9 @@ final class SeedDirectories {
         var adopted = new ArrayList<Adopted>();
         for (Path file : files) {
             try {
-                StoredFile stored = tree != null && file.startsWith(tree) ? store.adoption().adopt(tree, file) : store.adoption().adopt(file);
+                StoredFile stored = tree != null && file.startsWith(tree)
+                        ? store.adoption().adopt(tree, file)
+                        : store.adoption().adopt(file);
                 adopted.add(new Adopted(file, stored));
             } catch (MalformedException refused) {
                 LOG.warn("{} is not seeded: {}", file, refused.getMessage());

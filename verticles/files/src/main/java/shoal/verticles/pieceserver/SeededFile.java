@@ -1,7 +1,5 @@
 package shoal.verticles.pieceserver;
 
-import shoal.codec.wire.PieceFrame;
-
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -14,9 +12,10 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
 import shoal.core.swarm.Bitfield;
 import shoal.core.swarm.SuperSeeding;
-import shoal.codec.wire.Frame;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.store.StoredFile;
 

@@ -1,9 +1,5 @@
 package shoal.verticles.pieceserver;
 
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.eventbus.ReplyException;
@@ -24,8 +20,10 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
-import shoal.core.swarm.SuperSeeding;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.PieceFrame;
 import shoal.core.swarm.PeerKey;
+import shoal.core.swarm.SuperSeeding;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.DhtMessage;

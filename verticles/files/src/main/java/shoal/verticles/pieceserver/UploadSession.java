@@ -1,9 +1,5 @@
 package shoal.verticles.pieceserver;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.util.ArrayList;
@@ -15,10 +11,12 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
-import shoal.core.swarm.PeerKey;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.Right;
+import shoal.core.swarm.PeerKey;
 import shoal.verticles.driver.RateLimitedLog;
 import shoal.verticles.peer.FrameStream;
 

@@ -1,9 +1,5 @@
 package shoal.verticles.push;
 
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Vertx;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -19,9 +15,11 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.core.swarm.Bitfield;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
+import shoal.core.swarm.Bitfield;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
@@ -117,8 +115,8 @@ final class PushReceiver {
     private Offer begin(byte[] info, byte[] layer) throws IOException {
         Metainfo offered = Metainfo.ofInfo(info, layer);
         if (offered.pieceLength() > PieceFrame.PieceData.MAX_DATA_BYTES) {
-            throw new MalformedException(
-                    "pieces of " + offered.pieceLength() + " bytes, allowed at most " + PieceFrame.PieceData.MAX_DATA_BYTES);
+            throw new MalformedException("pieces of " + offered.pieceLength() + " bytes, allowed at most "
+                    + PieceFrame.PieceData.MAX_DATA_BYTES);
         }
         String wantedName = Metainfo.checkName(storedName.apply(offered.name()));
         if (wantedName.startsWith(".") || !GgufListing.isGgufName(wantedName)) {

@@ -1,11 +1,5 @@
 package shoal.verticles.push;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -22,10 +16,13 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.core.swarm.Bitfield;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.StreamKind;
+import shoal.core.swarm.Bitfield;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
@@ -188,8 +185,8 @@ public final class PushSender {
                     upload.reading = false;
                     if (current == upload) {
                         upload.sent += size;
-                        stream.send(
-                                new PieceFrame.PieceData(upload.metainfo.piecesRoot(), pieces.firstBlockOf(piece), data));
+                        stream.send(new PieceFrame.PieceData(
+                                upload.metainfo.piecesRoot(), pieces.firstBlockOf(piece), data));
                         sendOn(upload);
                     }
                 }));

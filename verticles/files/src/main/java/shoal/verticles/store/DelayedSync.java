@@ -3,16 +3,17 @@ package shoal.verticles.store;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+
 /** Forces completed files to disk in the background, and only then records them as complete. */
 final class DelayedSync {
     /** A completed file is forced to disk after this delay, or when the store closes. */
     private static final long SETTLE_MILLIS = 2_000;
 
-private final FileHashCache known;
+    private final FileHashCache known;
 
-DelayedSync(FileHashCache known) {
-this.known = known;
-}
+    DelayedSync(FileHashCache known) {
+        this.known = known;
+    }
 
     void begin(StoreEntry entry) {
         entry.settling = true;

@@ -12,15 +12,16 @@ import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.verticles.progress.Progress;
+
 /** Takes files that are already on disk into a store, where they lie. Every method blocks on disk. */
 public final class FileAdoption {
-private final ModelFileStore store;
-private final FileHasher hasher;
+    private final ModelFileStore store;
+    private final FileHasher hasher;
 
-FileAdoption(ModelFileStore store, FileHasher hasher) {
-this.store = store;
-this.hasher = hasher;
-}
+    FileAdoption(ModelFileStore store, FileHasher hasher) {
+        this.store = store;
+        this.hasher = hasher;
+    }
 
     /**
      * Adopts all {@code .gguf} files directly in a directory. A missing directory has none.
@@ -64,9 +65,9 @@ this.hasher = hasher;
     private StoredFile adopt(Path directory, Path file, Consumer<Progress> progress) throws IOException {
         Path path = directory.toRealPath().resolve(directory.relativize(file));
         FileFingerprint before = FileFingerprint.of(path);
-if (store.recognise(path, file, before) instanceof StoredFile known) {
-return known;
-}
+        if (store.recognise(path, file, before) instanceof StoredFile known) {
+            return known;
+        }
         if (store.integrity().isDamaged(before)) { // Hashed anew, it would pass for another model of the same name.
             throw new IOException(path + " is damaged. Replace it with a sound copy.");
         }

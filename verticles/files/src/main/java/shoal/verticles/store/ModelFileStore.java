@@ -22,7 +22,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
-import shoal.codec.metainfo.Pieces;
 import shoal.core.swarm.Bitfield;
 import shoal.verticles.disk.BusyFiles;
 import shoal.verticles.disk.KvCacheFolder;
@@ -37,13 +36,6 @@ import shoal.verticles.disk.KvCacheFolder;
 public final class ModelFileStore implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ModelFileStore.class);
 
-
-
-
-
-
-
-
     private final Path root;
     private final Path shards;
     private final FileHashCache known;
@@ -56,12 +48,11 @@ public final class ModelFileStore implements AutoCloseable {
     private final StoreSidecarFiles notes;
     private final TorrentMetadataCache torrents;
     private final PieceVerifier integrity;
-private final StoredPieces pieces;
-private final FileAdoption adoption;
-private final StoreQuota quota;
-private final DelayedSync delayedSync;
+    private final StoredPieces pieces;
+    private final FileAdoption adoption;
+    private final StoreQuota quota;
+    private final DelayedSync delayedSync;
     private final List<Consumer<StoredFile>> removalListeners = new CopyOnWriteArrayList<>();
-
 
     private final Map<Hash256, StoreEntry> entries = new HashMap<>();
     /**
@@ -82,10 +73,10 @@ private final DelayedSync delayedSync;
         notes = new StoreSidecarFiles(root);
         torrents = new TorrentMetadataCache(this, root.resolve("torrents"));
         integrity = new PieceVerifier(this, hasher, notes);
-pieces = new StoredPieces(this, hasher, notes);
-adoption = new FileAdoption(this, hasher);
-quota = new StoreQuota(this, notes, partials.directory());
-delayedSync = new DelayedSync(known);
+        pieces = new StoredPieces(this, hasher, notes);
+        adoption = new FileAdoption(this, hasher);
+        quota = new StoreQuota(this, notes, partials.directory());
+        delayedSync = new DelayedSync(known);
     }
 
     /**
@@ -118,26 +109,19 @@ delayedSync = new DelayedSync(known);
         }
     }
 
-
-
-
-
-
-
-
     public StoredPieces pieces() {
-return pieces;
-}
+        return pieces;
+    }
 
-public FileAdoption adoption() {
-return adoption;
-}
+    public FileAdoption adoption() {
+        return adoption;
+    }
 
-public StoreQuota quota() {
-return quota;
-}
+    public StoreQuota quota() {
+        return quota;
+    }
 
-public KvDiskQuota caches() {
+    public KvDiskQuota caches() {
         return caches;
     }
 
@@ -185,12 +169,6 @@ public KvDiskQuota caches() {
         return entries.get(piecesRoot) instanceof StoreEntry entry && isOurs(entry) ? entry.heldBytes() : 0;
     }
 
-
-
-
-
-
-
     /** A loan is not: it counts among the KV caches. */
     boolean isOurs(StoreEntry entry) {
         return entry.map != null ? !isLoan(entry) : StoreFileMover.liesIn(shards, entry.path);
@@ -203,14 +181,6 @@ public KvDiskQuota caches() {
     private PartialFiles partialsOf(StoreEntry entry) {
         return isLoan(entry) ? partialLoans : partials;
     }
-
-
-
-
-
-
-
-
 
     /** What computes its hashes. */
     public BlockHasher hasher() {
@@ -268,34 +238,20 @@ public KvDiskQuota caches() {
 
     /** Returns the file that has been hashed at this path, under either spelling, if it has not changed since. */
     synchronized @Nullable StoredFile recognise(Path path, Path file, FileFingerprint before) throws IOException {
-            for (StoreEntry entry : List.copyOf(entries.values())) {
-                if (entry.map == null && (entry.path.equals(path) || entry.path.equals(file))) {
-                    if (before.equals(entry.fingerprint)) {
-                        return entry.view();
-                    }
-                    forget(entry);
+        for (StoreEntry entry : List.copyOf(entries.values())) {
+            if (entry.map == null && (entry.path.equals(path) || entry.path.equals(file))) {
+                if (before.equals(entry.fingerprint)) {
+                    return entry.view();
                 }
+                forget(entry);
             }
-            CachedFileHashes copy = copies.remove(path);
-            if (copy != null && before.equals(copy.fingerprint())) {
-                return registerWhole(copy.metainfo(), path, before, false);
-            }
+        }
+        CachedFileHashes copy = copies.remove(path);
+        if (copy != null && before.equals(copy.fingerprint())) {
+            return registerWhole(copy.metainfo(), path, before, false);
+        }
         return null;
-}
-
-
-
-
-
-
-
-
-
-
-
-
-
-
+    }
 
     /**
      * Hashes a file in one pass, and names it after its path.
@@ -309,8 +265,6 @@ public KvDiskQuota caches() {
     FileHasher fileHasher() {
         return hasher;
     }
-
-
 
     /** Whether a file has the right bytes of this piece. */
     boolean hasPiece(Path file, Metainfo metainfo, int piece) throws IOException {
@@ -414,14 +368,6 @@ public KvDiskQuota caches() {
         return new DownloadingFile(entry(piecesRoot), wish);
     }
 
-
-
-
-
-
-
-
-
     /**
      * Moves a fully written file durably to its final place, replacing a file of that name that Shoal wrote. A file that was already
      * complete stays where it is. Readers are not disturbed.
@@ -483,8 +429,8 @@ public KvDiskQuota caches() {
                 && at(place).noneMatch(other -> notes.isNeeded(other.root()) || quota.isWatched(other.root()));
         boolean isFree = !Files.exists(place, LinkOption.NOFOLLOW_LINKS)
                 || at(place)
-                        .anyMatch(other ->
-                                other == entry || notes.mayEvict(place, other.root()) && !quota.isWatched(other.root()));
+                        .anyMatch(other -> other == entry
+                                || notes.mayEvict(place, other.root()) && !quota.isWatched(other.root()));
         return isFree || needsName ? place : shards.resolve(entry.root().toShortHex() + "-" + place.getFileName());
     }
 
@@ -551,23 +497,6 @@ public KvDiskQuota caches() {
             return entry.view();
         }
     }
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
 
     // --------------------------------------------------------------------------------------------- removal
 
@@ -681,18 +610,16 @@ public KvDiskQuota caches() {
     }
 
     synchronized @Nullable StoreEntry entryOrNull(Hash256 piecesRoot) {
-return entries.get(piecesRoot);
-}
+        return entries.get(piecesRoot);
+    }
 
-synchronized StoreEntry entry(Hash256 piecesRoot) throws IOException {
+    synchronized StoreEntry entry(Hash256 piecesRoot) throws IOException {
         StoreEntry entry = entries.get(piecesRoot);
         if (entry == null) {
             throw new IOException("no file with pieces root " + piecesRoot.toShortHex() + " is in " + root);
         }
         return entry;
     }
-
-
 
     /** Forgets the files at a path that is about to be replaced. */
     private synchronized void forgetAllAt(Path target) throws IOException {
@@ -779,6 +706,4 @@ synchronized StoreEntry entry(Hash256 piecesRoot) throws IOException {
         }
         KvCacheFolder.deleteTemporary(partialLoans.directory());
     }
-
-
 }

@@ -9,7 +9,6 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.bridge.hash.BlockHashers;
-import shoal.engine.model.ModelFile;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.FileLayout;
@@ -22,6 +21,7 @@ import shoal.codec.gguf.SplitPlanner;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.ModelManifest;
+import shoal.engine.model.ModelFile;
 import shoal.verticles.disk.AtomicFile;
 
 /** Cuts a model file into shards and a vocabulary file, and puts shards together again. All methods block. */

@@ -71,7 +71,8 @@ final class PieceReuse {
                 }
             }
             if (!data.isEmpty()
-                    && store.pieces().write(wanted.piecesRoot(), Arrays.copyOf(pieces, data.size()), data)
+                    && store.pieces()
+                            .write(wanted.piecesRoot(), Arrays.copyOf(pieces, data.size()), data)
                             .isEmpty()
                     && next >= 0) {
                 // The tensor has other values, as in a fine-tune, so its rest is not worth reading.

@@ -1,33 +1,33 @@
 package shoal.verticles.store;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import shoal.codec.base.Hash256;
 import shoal.verticles.disk.BusyFiles;
+
 /** Keeps a store within its quota and its disk: says how much room is left, and evicts files for more. It shares the store's lock. */
 public final class StoreQuota {
-private final ModelFileStore store;
-private final StoreSidecarFiles notes;
-private final Path partials;
+    private final ModelFileStore store;
+    private final StoreSidecarFiles notes;
+    private final Path partials;
     private volatile long reservedBytes;
 
     private volatile long quotaBytes;
 
     private volatile EvictionGuard guard = EvictionGuard.NONE;
 
-StoreQuota(ModelFileStore store, StoreSidecarFiles notes, Path partials) {
-this.store = store;
-this.notes = notes;
-this.partials = partials;
-}
+    StoreQuota(ModelFileStore store, StoreSidecarFiles notes, Path partials) {
+        this.store = store;
+        this.notes = notes;
+        this.partials = partials;
+    }
 
-/** Whether the guard wants to be asked before this file goes. */
-boolean isWatched(Hash256 piecesRoot) {
-return guard.watches(piecesRoot);
-}
+    /** Whether the guard wants to be asked before this file goes. */
+    boolean isWatched(Hash256 piecesRoot) {
+        return guard.watches(piecesRoot);
+    }
 
     /** Sets the quota for complete and partial files in bytes, or 0 for none. Files outside the store do not count. */
     public void limit(long bytes) throws IOException {
@@ -37,22 +37,22 @@ return guard.watches(piecesRoot);
 
     /** From now on the store asks it before it evicts a file, or gives its name to another. */
     public void guardWith(EvictionGuard next) {
-synchronized (store) {
-        if (guard instanceof PendingEvictionGuard pending) {
-            pending.become(next);
+        synchronized (store) {
+            if (guard instanceof PendingEvictionGuard pending) {
+                pending.become(next);
+            }
+            guard = next;
         }
-        guard = next;
     }
-}
 
     /** Unless the store has a guard, evictions wait from now on until it {@link #guardWith gets one}. */
     public void expectGuard() {
-synchronized (store) {
-        if (guard == EvictionGuard.NONE) {
-            guard = new PendingEvictionGuard();
+        synchronized (store) {
+            if (guard == EvictionGuard.NONE) {
+                guard = new PendingEvictionGuard();
+            }
         }
     }
-}
 
     /** From now on no download takes the last of the disk. */
     public void keepReserve() {
@@ -65,30 +65,38 @@ synchronized (store) {
      * @param outsideBytes what counts against the quota beside the store's own files
      */
     public long roomIn(Path folder, long outsideBytes) {
-synchronized (store) {
-        long free = folder.toFile().getUsableSpace() - reservedBytes;
-        return Math.min(free + (store.caches().sharesDiskWith(folder) ? store.caches().heldBytes() : 0), quotaLeft() - outsideBytes);
+        synchronized (store) {
+            long free = folder.toFile().getUsableSpace() - reservedBytes;
+            return Math.min(
+                    free
+                            + (store.caches().sharesDiskWith(folder)
+                                    ? store.caches().heldBytes()
+                                    : 0),
+                    quotaLeft() - outsideBytes);
+        }
     }
-}
 
     long quotaLeft() {
-synchronized (store) {
-        return quotaBytes == 0
-                ? Long.MAX_VALUE
-                : quotaBytes
-                        - store.entries().stream().map(StoreEntry::root).mapToLong(store::ownBytes).sum();
+        synchronized (store) {
+            return quotaBytes == 0
+                    ? Long.MAX_VALUE
+                    : quotaBytes
+                            - store.entries().stream()
+                                    .map(StoreEntry::root)
+                                    .mapToLong(store::ownBytes)
+                                    .sum();
+        }
     }
-}
 
     /** What running downloads will still write. */
     long comingBytes() {
-synchronized (store) {
-        return store.entries().stream()
-                .filter(store::isOurs)
-                .mapToLong(entry -> entry.comingBytes(notes))
-                .sum();
+        synchronized (store) {
+            return store.entries().stream()
+                    .filter(store::isOurs)
+                    .mapToLong(entry -> entry.comingBytes(notes))
+                    .sum();
+        }
     }
-}
 
     /**
      * Names the least recently used files that must go for the wanted bytes to fit the quota.
@@ -135,10 +143,10 @@ synchronized (store) {
     }
 
     private boolean isEvictable(Hash256 piecesRoot) {
-synchronized (store) {
-        return store.entryOrNull(piecesRoot) instanceof StoreEntry entry
-                && store.isOurs(entry)
-                && StoreEviction.mayGo(entry, notes);
+        synchronized (store) {
+            return store.entryOrNull(piecesRoot) instanceof StoreEntry entry
+                    && store.isOurs(entry)
+                    && StoreEviction.mayGo(entry, notes);
+        }
     }
-}
 }

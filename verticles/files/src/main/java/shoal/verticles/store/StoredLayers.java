@@ -6,13 +6,13 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
-import shoal.engine.model.ModelFile;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.LayerBytes;
 import shoal.codec.gguf.TensorPlaces;
 import shoal.core.swarm.Bitfield;
+import shoal.engine.model.ModelFile;
 
 /** Finds the layers that lie whole in a store's partial models. It is thread-safe, and blocks. */
 public final class StoredLayers {

@@ -10,6 +10,7 @@ import java.util.List;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
+
 /** Writes and reads the pieces of a store's files. None is written or handed out unless it has its hash. Every method blocks on disk. */
 public final class StoredPieces {
     /**
@@ -21,15 +22,15 @@ public final class StoredPieces {
     /** Pages can leave the cache only once they are on disk, so pieces that nothing reads are forced there after so many bytes. */
     private static final long MOST_CACHED_BYTES = 64L << 20;
 
-private final ModelFileStore store;
-private final FileHasher hasher;
-private final StoreSidecarFiles notes;
+    private final ModelFileStore store;
+    private final FileHasher hasher;
+    private final StoreSidecarFiles notes;
 
-StoredPieces(ModelFileStore store, FileHasher hasher, StoreSidecarFiles notes) {
-this.store = store;
-this.hasher = hasher;
-this.notes = notes;
-}
+    StoredPieces(ModelFileStore store, FileHasher hasher, StoreSidecarFiles notes) {
+        this.store = store;
+        this.hasher = hasher;
+        this.notes = notes;
+    }
 
     /**
      * Hashes a piece and writes it if it is right.

@@ -70,6 +70,8 @@ public final class V1TorrentUpgrade {
                 : store.torrents().rootOf(standIn).equals(Optional.of(file.piecesRoot()))
                         || provisional.length() == standIn.length()
                                 && store.verify(place, standIn).isFull();
-        return isSame ? Optional.of(store.adoption().adoptAs(file, place.toRealPath(), before, true)) : Optional.empty();
+        return isSame
+                ? Optional.of(store.adoption().adoptAs(file, place.toRealPath(), before, true))
+                : Optional.empty();
     }
 }

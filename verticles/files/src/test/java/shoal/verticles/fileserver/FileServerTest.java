@@ -225,7 +225,8 @@ class FileServerTest {
     @Test
     void choosesNoneOfTwoFilesWithOneName() throws Exception {
         Path folder = Files.createDirectory(directory.resolve("other"));
-        Metainfo other = store.adoption().adopt(Files.write(folder.resolve(file.name()), new byte[] {7}))
+        Metainfo other = store.adoption()
+                .adopt(Files.write(folder.resolve(file.name()), new byte[] {7}))
                 .metainfo();
         HttpResponse<byte[]> answer = ask("GET", "/files/a%20b%2Bc.gguf");
         assertEquals(409, answer.statusCode());

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.engine.make.RandomBlocks;
 import shoal.codec.wire.ModelPreset;
+import shoal.engine.make.RandomBlocks;
 
 class ModelCatalogueTest {
     @Test

@@ -1,7 +1,5 @@
 package shoal.verticles.piecefetcher;
 
-import shoal.codec.wire.PieceFrame;
-
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -28,6 +26,7 @@ import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
 import shoal.verticles.hub.LocalHub;
 import shoal.verticles.web.BearerTokens;
 import shoal.verticles.web.HttpDownloadClient;

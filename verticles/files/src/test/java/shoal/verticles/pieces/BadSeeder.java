@@ -1,9 +1,5 @@
 package shoal.verticles.pieces;
 
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.net.QuicStream;
@@ -14,12 +10,14 @@ import java.util.concurrent.CountDownLatch;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.Metainfo;
-import shoal.core.swarm.Bitfield;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.core.swarm.Bitfield;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.quic.QuicEndpoint;
@@ -75,10 +73,11 @@ final class BadSeeder implements AutoCloseable {
     private void answer(FrameStream stream, Frame frame) {
         switch (frame) {
             case PieceFrame.ListFiles _ ->
-                stream.send(new PieceFrame.FileList(List.of(
-                        new FileEntry(file.infoHash().hash(), file.piecesRoot(), file.name(), file.length()))));
+                stream.send(new PieceFrame.FileList(
+                        List.of(new FileEntry(file.infoHash().hash(), file.piecesRoot(), file.name(), file.length()))));
             case PieceFrame.RequestMetadata _ ->
-                stream.send(new PieceFrame.Metadata(ByteBuffer.wrap(file.infoBytes()), ByteBuffer.wrap(file.pieceLayer())));
+                stream.send(
+                        new PieceFrame.Metadata(ByteBuffer.wrap(file.infoBytes()), ByteBuffer.wrap(file.pieceLayer())));
             case PieceFrame.Follow _ ->
                 stream.send(new PieceFrame.Holding(
                         file.piecesRoot(),

@@ -1,7 +1,5 @@
 package shoal.verticles.pieces;
 
-import shoal.verticles.quic.QuicSockets;
-
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 
 import java.nio.ByteBuffer;
@@ -24,6 +22,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Role;
 import shoal.testkit.lab.Conditions;
 import shoal.testkit.lab.UdpPath;
+import shoal.verticles.quic.QuicSockets;
 
 /** Compares BBR with CUBIC. The path is slow, so that it decides and not the processor. */
 @Tag("deep")

@@ -18,9 +18,9 @@ import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.TransferMessage;
 import shoal.testkit.lab.Conditions;
 import shoal.testkit.lab.UdpPath;
+import shoal.verticles.bus.TransferMessage;
 
 /**
  * A path with a rate and a delay: what it allows is what the path itself counts. It is one of 12 MB/s and 50 ms, as between two towns,

@@ -1,7 +1,5 @@
 package shoal.verticles.pieces;
 
-import shoal.codec.wire.PieceFrame;
-
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -37,11 +35,12 @@ import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.TransferMessage;
 import shoal.testkit.lab.Conditions;
 import shoal.testkit.lab.UdpPath;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 

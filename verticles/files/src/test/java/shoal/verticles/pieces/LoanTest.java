@@ -1,9 +1,5 @@
 package shoal.verticles.pieces;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.PieceFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
@@ -25,7 +21,9 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
@@ -108,7 +106,9 @@ class LoanTest {
             for (Right right : List.of(Right.COMPUTE, Right.ASK)) {
                 PeerConnection asking = Peer.await(member(vertx, right).connect(lender.contact()));
                 for (Frame question : List.of(
-                        new PieceFrame.RequestMetadata(root), new PieceFrame.Follow(root), new PieceFrame.RequestPiece(root, 0, 4))) {
+                        new PieceFrame.RequestMetadata(root),
+                        new PieceFrame.Follow(root),
+                        new PieceFrame.RequestPiece(root, 0, 4))) {
                     Promise<Frame> answer = Promise.promise();
                     asking.open(StreamKind.PIECES)
                             .onSuccess(stream ->

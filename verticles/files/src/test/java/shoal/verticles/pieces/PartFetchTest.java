@@ -1,7 +1,5 @@
 package shoal.verticles.pieces;
 
-import shoal.codec.wire.PieceFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -24,7 +22,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.engine.model.ModelFile;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.LayerRange;
@@ -33,9 +30,11 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.core.swarm.Bitfield;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.core.swarm.Bitfield;
+import shoal.engine.model.ModelFile;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.hub.EditedModel;

@@ -262,10 +262,15 @@ class RottenFileTest {
 
         assertThrows(
                 IOException.class,
-                () -> seeder.store.pieces().read(model.piecesRoot(), lastBlock, 1, ByteBuffer.allocate(Pieces.BLOCK_SIZE)));
+                () -> seeder.store
+                        .pieces()
+                        .read(model.piecesRoot(), lastBlock, 1, ByteBuffer.allocate(Pieces.BLOCK_SIZE)));
 
         awaitDamage(bytes.length - 1);
-        assertEquals(model.piecesRoot(), seeder.store.adoption().adopt(seeded).piecesRoot(), "it is not taken for a new model");
+        assertEquals(
+                model.piecesRoot(),
+                seeder.store.adoption().adopt(seeded).piecesRoot(),
+                "it is not taken for a new model");
         Peer node = peer("node");
         fetch(node, FIRST_LAYERS);
         assertSound(node);

@@ -1,7 +1,5 @@
 package shoal.verticles.pieces;
 
-import shoal.codec.wire.FileEntry;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -27,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.LayerRange;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;

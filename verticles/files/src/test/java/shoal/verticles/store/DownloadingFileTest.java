@@ -55,8 +55,8 @@ class DownloadingFileTest {
 
     private void write(int piece) throws IOException {
         int from = piece * PIECE;
-        assertTrue(store.pieces().write(
-                file.piecesRoot(), piece, ByteBuffer.wrap(bytes, from, Math.min(PIECE, bytes.length - from))));
+        assertTrue(store.pieces()
+                .write(file.piecesRoot(), piece, ByteBuffer.wrap(bytes, from, Math.min(PIECE, bytes.length - from))));
     }
 
     /** Waits on a thread of its own, and is known to wait when its wish has been told. */

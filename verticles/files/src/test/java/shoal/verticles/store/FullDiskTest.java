@@ -22,8 +22,8 @@ class FullDiskTest {
         Path root = directory.toRealPath().resolve("store");
         ModelFileStore store = ModelFileStore.open(root, BlockHasher.plain());
         store.begin(file);
-        assertTrue(store.pieces().write(
-                file.piecesRoot(), 0, ByteBuffer.allocate(file.pieces().sizeOf(0))));
+        assertTrue(store.pieces()
+                .write(file.piecesRoot(), 0, ByteBuffer.allocate(file.pieces().sizeOf(0))));
         try (var _ = new WriteFaultInjector(root, 0)) {
             assertThrows(IOException.class, store::close);
         }

@@ -361,7 +361,8 @@ class ModelFileStoreTest {
         for (Metainfo name : List.of(one, other)) {
             assertEquals(
                     name,
-                    store.adoption().adopt(Files.write(directory.resolve(name.name()), bytes))
+                    store.adoption()
+                            .adopt(Files.write(directory.resolve(name.name()), bytes))
                             .metainfo());
         }
         assertEquals(other, store.find(other.infoHash()).orElseThrow().metainfo());
@@ -389,7 +390,9 @@ class ModelFileStoreTest {
         assertEquals(metainfo("b.gguf", bytes), store.adoption().adopt(other).metainfo());
         assertEquals(2 * bytes.length, hasher.bytes.get());
         Files.write(other, randomBytes(PIECE));
-        assertEquals(metainfo("b.gguf", randomBytes(PIECE)), store.adoption().adopt(other).metainfo());
+        assertEquals(
+                metainfo("b.gguf", randomBytes(PIECE)),
+                store.adoption().adopt(other).metainfo());
     }
 
     @Test
@@ -411,7 +414,8 @@ class ModelFileStoreTest {
         ModelFileStore store = open();
         Hash256 piecesRoot = store.adoption().adopt(file).piecesRoot();
         Files.write(file, randomBytes(4 * PIECE));
-        IOException changed = assertThrows(IOException.class, () -> store.pieces().read(piecesRoot, 0, 1));
+        IOException changed =
+                assertThrows(IOException.class, () -> store.pieces().read(piecesRoot, 0, 1));
         assertTrue(changed.getMessage().contains("has changed"), changed.getMessage());
         assertTrue(store.find(piecesRoot).isEmpty());
     }
@@ -436,7 +440,8 @@ class ModelFileStoreTest {
         assertThrows(IOException.class, () -> store.pieces().read(metainfo.piecesRoot(), 13, 2));
         assertThrows(IOException.class, () -> store.pieces().read(metainfo.piecesRoot(), -1, 2));
         store.finish(metainfo.piecesRoot());
-        assertArrayEquals(bytes, store.pieces().read(metainfo.piecesRoot(), 0, 14).toArray(ValueLayout.JAVA_BYTE));
+        assertArrayEquals(
+                bytes, store.pieces().read(metainfo.piecesRoot(), 0, 14).toArray(ValueLayout.JAVA_BYTE));
         assertTrue(store.remove(metainfo.piecesRoot()));
         assertEquals(bytes[bytes.length - 1], end.get(ValueLayout.JAVA_BYTE, end.byteSize() - 1));
         assertFalse(Files.exists(store.shardsDirectory().resolve("a.gguf")));

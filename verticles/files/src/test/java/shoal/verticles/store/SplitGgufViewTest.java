@@ -43,7 +43,8 @@ class SplitGgufViewTest {
                 var keys = new LinkedHashMap<String, MetadataValue>();
                 keys.put("split.no", new MetadataValue.UInt16(part));
                 keys.put("split.count", new MetadataValue.UInt16(2));
-                parts.add(store.adoption().adopt(Files.write(
+                parts.add(store.adoption()
+                        .adopt(Files.write(
                                 folder.resolve(part + ".gguf"), file(keys, tensors.subList(2 * part, 2 * part + 2))))
                         .piecesRoot());
             }
@@ -55,8 +56,9 @@ class SplitGgufViewTest {
                         ByteBuffer.wrap(whole, from, Math.min(45, whole.length - from)), read.flip(), "from " + from);
             }
 
-            Metainfo expected =
-                    store.adoption().adopt(Files.write(folder.resolve("m.gguf"), whole)).metainfo();
+            Metainfo expected = store.adoption()
+                    .adopt(Files.write(folder.resolve("m.gguf"), whole))
+                    .metainfo();
             assertEquals(expected, joined.metainfo("m.gguf"));
             try (Stream<Path> notes = Files.list(store.root().resolve("joined"))) {
                 Files.writeString(notes.findFirst().orElseThrow(), "d4:in");
@@ -82,7 +84,8 @@ class SplitGgufViewTest {
                     folder.resolve("m-0000" + (part + 1) + "-of-00002.gguf"), file(keys, List.of(tensors.get(part))));
         }
         try (ModelFileStore store = ModelFileStore.open(folder.resolve("store"), BlockHasher.plain())) {
-            Hash256 root = store.adoption().adopt(Files.write(folder.resolve("whole"), file(new LinkedHashMap<>(), tensors)))
+            Hash256 root = store.adoption()
+                    .adopt(Files.write(folder.resolve("whole"), file(new LinkedHashMap<>(), tensors)))
                     .piecesRoot();
             var localFileFinder = new LocalFileFinder(store, List.of(folder), List::of);
             assertEquals(

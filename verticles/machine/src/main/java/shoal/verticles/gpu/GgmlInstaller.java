@@ -7,8 +7,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import shoal.engine.gpu.GgmlProvider;
 import shoal.bridge.kernel.ggml.GgmlPackage;
+import shoal.engine.gpu.GgmlProvider;
 import shoal.verticles.environment.Environment;
 
 /** Runs the package manager that has ggml for this system. It blocks. */

@@ -2,8 +2,8 @@ package shoal.verticles.gpu;
 
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.gpu.GgmlProvider;
 import shoal.bridge.kernel.ggml.GgmlPackage;
+import shoal.engine.gpu.GgmlProvider;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 

@@ -4,12 +4,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.gpu.GgmlProvider;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.ggml.GgmlFiles;
 import shoal.bridge.kernel.ggml.GpuHardware;
 import shoal.bridge.kernel.ggml.OutdatedGgml;
+import shoal.engine.gpu.GgmlProvider;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.Variable;
 

@@ -1,7 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -16,6 +14,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;

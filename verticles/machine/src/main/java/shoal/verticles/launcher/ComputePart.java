@@ -12,10 +12,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.engine.model.Stage;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.wire.Overlays;
+import shoal.engine.model.Stage;
 import shoal.verticles.audit.AuditVerticle;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -105,9 +105,10 @@ final class ComputePart {
             return;
         }
         String name = "shard-" + pinned + ".gguf";
-        files.adoption().scan(
-                files.shardsDirectory(),
-                (path, failure) -> LOG.warn("{} is passed over: {}", path, failure.getMessage()));
+        files.adoption()
+                .scan(
+                        files.shardsDirectory(),
+                        (path, failure) -> LOG.warn("{} is passed over: {}", path, failure.getMessage()));
         for (StoredFile file : files.list()) {
             if (file.isWhole() && file.metainfo().name().equals(name)) {
                 stages.open(new StageMessage.OpenStage(

@@ -1,11 +1,10 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.FileEntry;
-
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Supplier;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ModelOrigin;

@@ -1,7 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.vertx.core.Deployable;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -26,6 +24,7 @@ import shoal.bridge.hash.BlockHashers;
 import shoal.bridge.kernel.Kernels;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;

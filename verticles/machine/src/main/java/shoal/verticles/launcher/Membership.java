@@ -1,7 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -9,6 +7,7 @@ import java.time.InstantSource;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.config.Profile;
@@ -28,7 +27,11 @@ public interface Membership {
      * @param secretFile with the secret that its peers must prove, or null
      * @param welcome of the peer that it has asked, or null
      */
-    record Entry(@Nullable ClusterSecret secret, @Nullable Path secretFile, ConnectionFrame.@Nullable Welcome welcome, Bus bus) {}
+    record Entry(
+            @Nullable ClusterSecret secret,
+            @Nullable Path secretFile,
+            ConnectionFrame.@Nullable Welcome welcome,
+            Bus bus) {}
 
     /** A machine's place on the clustered event bus. */
     enum Bus {

@@ -1,7 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -11,6 +9,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.config.Profile;
@@ -80,15 +79,16 @@ public final class RoleMembership implements Membership {
     public Entry enter(Machine machine, Entry configured, Identity identity, SavedRoutingTable table)
             throws IOException, InterruptedException {
         Profile profile = machine.profile();
-        ConnectionFrame.Welcome welcome = role == Role.RENDEZVOUS && profile.bootstrap().isEmpty()
-                ? null
-                : Bootstrap.awaitWelcome(
-                        profile.bootstrapEndpoints(),
-                        table.contacts(),
-                        profile.relay().relays(),
-                        Duration.ofSeconds(profile.bootstrapTimeoutSeconds()),
-                        identity,
-                        machine.quicSettings(configured.secret(), List.of()));
+        ConnectionFrame.Welcome welcome =
+                role == Role.RENDEZVOUS && profile.bootstrap().isEmpty()
+                        ? null
+                        : Bootstrap.awaitWelcome(
+                                profile.bootstrapEndpoints(),
+                                table.contacts(),
+                                profile.relay().relays(),
+                                Duration.ofSeconds(profile.bootstrapTimeoutSeconds()),
+                                identity,
+                                machine.quicSettings(configured.secret(), List.of()));
         Bus bus = new OwnAddresses(profile).joinsBus(welcome) ? Bus.JOINED : Bus.NONE;
         if (configured.secret() == null
                 && welcome != null

@@ -1,13 +1,5 @@
 package shoal.verticles.launcher;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.ProxyFrame;
-
-import shoal.codec.wire.StopReason;
-
-import shoal.codec.wire.GenerationFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.io.ByteArrayOutputStream;
@@ -22,11 +14,15 @@ import java.util.stream.Stream;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.core.serving.Request;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.ProxyFrame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
+import shoal.codec.wire.StopReason;
 import shoal.codec.wire.StreamKind;
+import shoal.core.serving.Request;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.CoordinatorDiscovery;
 import shoal.verticles.client.GenerateClient;

@@ -1,7 +1,5 @@
 package shoal.verticles.machine;
 
-import shoal.codec.wire.FileEntry;
-
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.util.ArrayList;
@@ -14,11 +12,12 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.gguf.GgmlType;
+import shoal.codec.wire.FileEntry;
+import shoal.core.lifecycle.ClusterState;
 import shoal.core.models.ModelFacts;
 import shoal.core.models.SwarmModel;
 import shoal.core.placement.MixturePlanner;
 import shoal.core.placement.PlacementPlanner;
-import shoal.core.lifecycle.ClusterState;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.coordinator.model.KvCacheTypeSelector;

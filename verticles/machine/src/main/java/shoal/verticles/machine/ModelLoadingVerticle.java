@@ -1,7 +1,5 @@
 package shoal.verticles.machine;
 
-import shoal.codec.wire.FileEntry;
-
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.io.IOException;
@@ -15,16 +13,17 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Right;
+import shoal.core.lifecycle.Inventory;
+import shoal.core.lifecycle.LifecycleEffect;
+import shoal.core.lifecycle.LifecycleInput;
+import shoal.core.lifecycle.Loadable;
+import shoal.core.lifecycle.Runner;
 import shoal.core.member.Charter;
 import shoal.core.member.Member;
 import shoal.core.models.ModelFacts;
 import shoal.core.models.SwarmModel;
-import shoal.core.lifecycle.Inventory;
-import shoal.core.lifecycle.Loadable;
-import shoal.core.lifecycle.LifecycleEffect;
-import shoal.core.lifecycle.LifecycleInput;
-import shoal.core.lifecycle.Runner;
-import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.inferencestage.NodeMemoryBudget;

@@ -1,7 +1,5 @@
 package shoal.verticles.machine;
 
-import shoal.codec.wire.FileEntry;
-
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.URI;
@@ -17,16 +15,17 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.vision.ProjectorNames;
 import shoal.codec.base.Endpoint;
 import shoal.codec.gguf.SplitSet;
-import shoal.core.member.InvitationCode;
-import shoal.core.member.Roster;
-import shoal.core.models.SwarmModel;
-import shoal.core.lifecycle.ModelState;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
+import shoal.core.lifecycle.ModelState;
+import shoal.core.member.InvitationCode;
+import shoal.core.member.Roster;
+import shoal.core.models.SwarmModel;
+import shoal.engine.vision.ProjectorNames;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.api.entrance.Entrance;
 import shoal.verticles.bus.BusAddresses;

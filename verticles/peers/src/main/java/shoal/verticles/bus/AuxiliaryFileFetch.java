@@ -1,10 +1,9 @@
 package shoal.verticles.bus;
 
-import shoal.codec.wire.FileEntry;
-
 import io.vertx.core.Future;
 import java.nio.file.Path;
 import java.util.List;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Overlays;
 
 /** Asks the piece fetcher for the small files that go with a model. */

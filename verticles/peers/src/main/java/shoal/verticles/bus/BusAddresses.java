@@ -1,17 +1,10 @@
 package shoal.verticles.bus;
 
-import shoal.codec.wire.GenerationFrame;
-
 import java.net.URI;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
-import shoal.engine.prefix.SpareKvBackups;
-import shoal.engine.prefix.StageSessions;
-import shoal.engine.prefix.WholeModel;
-import shoal.core.audit.AuditMessage;
-import shoal.core.audit.SignedClaim;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
@@ -19,13 +12,19 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.core.models.Supply;
-import shoal.core.lifecycle.RequestStatus;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.Urgency;
+import shoal.core.audit.AuditMessage;
+import shoal.core.audit.SignedClaim;
+import shoal.core.lifecycle.ClusterState;
 import shoal.core.lifecycle.LifecycleEffect;
 import shoal.core.lifecycle.LifecycleInput;
+import shoal.core.lifecycle.RequestStatus;
 import shoal.core.lifecycle.Runner;
-import shoal.core.lifecycle.ClusterState;
-import shoal.codec.wire.Urgency;
+import shoal.core.models.Supply;
+import shoal.engine.prefix.SpareKvBackups;
+import shoal.engine.prefix.StageSessions;
+import shoal.engine.prefix.WholeModel;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
@@ -242,7 +241,8 @@ public final class BusAddresses {
     public static final Ask<JobMessage.AskJournal, JobMessage.InJournal> JOURNAL = Ask.ofCoordinator("local.journal");
 
     /** The coordinator answers. */
-    public static final Ask<GenerationFrame.AskState, GenerationFrame.StateReport> DUTY = Ask.ofCoordinator("local.duty");
+    public static final Ask<GenerationFrame.AskState, GenerationFrame.StateReport> DUTY =
+            Ask.ofCoordinator("local.duty");
 
     /** The coordinator listens. */
     public static final Topic<JobMessage.FinishGeneration> FINISH_GENERATION = new Topic<>("local.finish-generation");

@@ -1,7 +1,5 @@
 package shoal.verticles.bus;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import com.hazelcast.cluster.MembershipEvent;
 import com.hazelcast.cluster.MembershipListener;
 import com.hazelcast.config.ClassFilter;

@@ -1,7 +1,5 @@
 package shoal.verticles.bus;
 
-import shoal.codec.wire.MembershipFrame;
-
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -36,9 +34,10 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
-import shoal.core.lifecycle.LifecycleInput;
-import shoal.core.lifecycle.ClusterState;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.MembershipFrame;
+import shoal.core.lifecycle.ClusterState;
+import shoal.core.lifecycle.LifecycleInput;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;

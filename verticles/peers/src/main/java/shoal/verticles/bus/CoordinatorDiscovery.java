@@ -5,10 +5,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
-import shoal.core.dht.DhtKeys;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SignedRecord;
+import shoal.core.dht.DhtKeys;
 
 /** Finds a cluster's coordinators in the DHT. */
 public final class CoordinatorDiscovery {

@@ -1,11 +1,5 @@
 package shoal.verticles.bus;
 
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.StopReason;
-
 import java.io.ByteArrayOutputStream;
 import java.util.List;
 import java.util.Map;
@@ -13,21 +7,24 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
 import shoal.codec.text.reply.Continuation;
 import shoal.codec.text.reply.ReplyEvent;
 import shoal.codec.text.reply.ToolChoice;
-import shoal.codec.base.LayerRange;
-import shoal.codec.base.NodeId;
-import shoal.core.models.PromptProgress;
-import shoal.core.lifecycle.RequestStatus;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.JournalFrame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
+import shoal.codec.wire.StopReason;
 import shoal.codec.wire.TraceContext;
+import shoal.core.lifecycle.RequestStatus;
+import shoal.core.models.PromptProgress;
 
 /** The messages within a process about the jobs of clients: generations and embeddings. */
 public sealed interface JobMessage {

@@ -2,9 +2,9 @@ package shoal.verticles.bus;
 
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.NodeId;
 import shoal.core.audit.AuditMessage;
 import shoal.core.audit.Verdict;
-import shoal.codec.base.NodeId;
 
 /** The messages within a process about audits and proofs. */
 public interface ProofMessage {

@@ -1,7 +1,5 @@
 package shoal.verticles.bus;
 
-import shoal.codec.wire.MembershipFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.eventbus.ReplyException;
@@ -21,6 +19,7 @@ import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
@@ -151,7 +150,8 @@ public final class QuicCommandTransport extends VerticleBase {
                 bypassed.add(peer.id()); // It does without the bus, and might miss our broadcasts there.
             }
             bus.requestHere(peers.nodeId(), json)
-                    .onSuccess(reply -> stream.send(new MembershipFrame.Envelope(reply)).onSuccess(_ -> stream.end()))
+                    .onSuccess(reply ->
+                            stream.send(new MembershipFrame.Envelope(reply)).onSuccess(_ -> stream.end()))
                     .onFailure(failure -> stream.refuse(ErrorCode.NOT_READY, String.valueOf(failure.getMessage())));
         }
     }

@@ -1,7 +1,5 @@
 package shoal.verticles.bus;
 
-import shoal.codec.wire.FileEntry;
-
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -16,6 +14,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.peer.TorrentPeerSink;
 

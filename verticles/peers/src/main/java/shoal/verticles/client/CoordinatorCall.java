@@ -1,11 +1,5 @@
 package shoal.verticles.client;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.DhtFrame;
-
-import shoal.codec.wire.GenerationFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -27,19 +21,22 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.dht.DhtKeys;
-import shoal.core.serving.AnswerOwner;
-import shoal.core.serving.AnswerOwner.Effect;
-import shoal.core.serving.AnswerOwner.Input;
 import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.CoordinatorState;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.StreamKind;
+import shoal.core.dht.DhtKeys;
+import shoal.core.serving.AnswerOwner;
+import shoal.core.serving.AnswerOwner.Effect;
+import shoal.core.serving.AnswerOwner.Input;
 import shoal.verticles.bus.CoordinatorDiscovery;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
@@ -245,7 +242,8 @@ final class CoordinatorCall {
     }
 
     private static Future<GenerationFrame.StateReport> duty(PeerConnection peer) {
-        return peer.ask(StreamKind.GENERATE, new GenerationFrame.AskState(), TIMEOUT).map(GenerationFrame.StateReport.class::cast);
+        return peer.ask(StreamKind.GENERATE, new GenerationFrame.AskState(), TIMEOUT)
+                .map(GenerationFrame.StateReport.class::cast);
     }
 
     private Future<Input<Frame>> ask(PeerConnection peer) {
@@ -317,7 +315,8 @@ final class CoordinatorCall {
         private final NodeId coordinator;
         private @Nullable FrameStream stream;
         private GenerationFrame.@Nullable Generate sent;
-        private GenerationFrame.TokenContext context = new GenerationFrame.TokenContext(Provenance.NONE, SamplingState.START);
+        private GenerationFrame.TokenContext context =
+                new GenerationFrame.TokenContext(Provenance.NONE, SamplingState.START);
         private @Nullable String receipt;
         private int index;
         private boolean askingWhy;

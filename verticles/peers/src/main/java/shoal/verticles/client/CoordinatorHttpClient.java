@@ -1,7 +1,5 @@
 package shoal.verticles.client;
 
-import shoal.codec.wire.ProxyFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Timer;
@@ -12,9 +10,10 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import shoal.codec.base.NodeId;
-import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ProxyFrame;
 import shoal.codec.wire.StreamKind;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.verticles.peer.PeerNetwork;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;

@@ -1,11 +1,5 @@
 package shoal.verticles.client;
 
-import shoal.codec.wire.StageEntry;
-
-import shoal.codec.wire.StopReason;
-
-import shoal.codec.wire.GenerationFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
@@ -13,7 +7,10 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.SamplingValues;
+import shoal.codec.wire.StageEntry;
+import shoal.codec.wire.StopReason;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;

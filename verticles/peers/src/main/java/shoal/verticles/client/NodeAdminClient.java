@@ -1,7 +1,5 @@
 package shoal.verticles.client;
 
-import shoal.codec.wire.LivenessFrame;
-
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.time.Duration;
@@ -9,6 +7,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.LivenessFrame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
@@ -41,8 +40,8 @@ public final class NodeAdminClient {
                     vertx,
                     identity,
                     QuicEndpoint.Settings.ofClient(environment.localSecret(), secret, software, null)));
-            Frame answer = BlockingWait.await(
-                    endpoint.connect(node).compose(peer -> peer.ask(StreamKind.WATCH, new LivenessFrame.Rest(rest), TIMEOUT)));
+            Frame answer = BlockingWait.await(endpoint.connect(node)
+                    .compose(peer -> peer.ask(StreamKind.WATCH, new LivenessFrame.Rest(rest), TIMEOUT)));
             BlockingWait.await(endpoint.close());
             if (answer instanceof LivenessFrame.Rested rested) {
                 return rested;

@@ -1,13 +1,5 @@
 package shoal.verticles.client;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.DhtFrame;
-
-import shoal.codec.wire.PieceFrame;
-
-import shoal.codec.wire.GenerationFrame;
-
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
@@ -31,15 +23,19 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.core.dht.DhtKeys;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.StreamKind;
+import shoal.core.dht.DhtKeys;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
@@ -149,7 +145,8 @@ public final class SwarmProbe implements AutoCloseable {
                 coordinators.add(contact);
             }
         }
-        var question = new GenerationFrame.AskPlan(sequences == null ? GenerationFrame.AskPlan.AS_CONFIGURED : sequences);
+        var question =
+                new GenerationFrame.AskPlan(sequences == null ? GenerationFrame.AskPlan.AS_CONFIGURED : sequences);
         var plans = new ArrayList<String>();
         var refusals = new ArrayList<String>();
         for (Contact coordinator : coordinators) {
@@ -245,7 +242,8 @@ public final class SwarmProbe implements AutoCloseable {
         PeerConnection peer = BlockingWait.await(endpoint.connect(seeder));
         Metainfo file = metainfo(peer, piecesRoot);
         Frame holding = ask(peer, new PieceFrame.Follow(piecesRoot), PieceFrame.Holding.class);
-        BitSet has = bits(((PieceFrame.Holding) holding).bitfield(), file.pieces().count());
+        BitSet has =
+                bits(((PieceFrame.Holding) holding).bitfield(), file.pieces().count());
         if (has.isEmpty()) {
             return new Copy(0, file.pieces().count(), -1);
         }
@@ -261,7 +259,8 @@ public final class SwarmProbe implements AutoCloseable {
     }
 
     private Metainfo metainfo(PeerConnection peer, Hash256 piecesRoot) {
-        var answer = (PieceFrame.Metadata) ask(peer, new PieceFrame.RequestMetadata(piecesRoot), PieceFrame.Metadata.class);
+        var answer =
+                (PieceFrame.Metadata) ask(peer, new PieceFrame.RequestMetadata(piecesRoot), PieceFrame.Metadata.class);
         Metainfo file = Metainfo.ofInfo(Frame.copy(answer.info()), Frame.copy(answer.pieceLayer()));
         if (!file.piecesRoot().equals(piecesRoot)) {
             throw new MalformedException(peer + " told of another file than " + piecesRoot.toShortHex());

@@ -44,9 +44,9 @@ import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import org.bouncycastle.util.io.pem.PemObject;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
-import shoal.core.member.Signer;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.SignedRecord;
+import shoal.core.member.Signer;
 import shoal.verticles.config.TextFile;
 
 /**

@@ -1,6 +1,5 @@
 package shoal.verticles.lan;
 
-
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;

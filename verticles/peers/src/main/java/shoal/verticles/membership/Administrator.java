@@ -1,7 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.security.SecureRandom;
@@ -14,6 +12,8 @@ import java.util.stream.Collectors;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.MembershipFrame;
+import shoal.codec.wire.Right;
 import shoal.core.member.Act;
 import shoal.core.member.Administration;
 import shoal.core.member.Charter;
@@ -23,7 +23,6 @@ import shoal.core.member.Ledger;
 import shoal.core.member.Member;
 import shoal.core.member.NotAdmittedException;
 import shoal.core.member.Roster;
-import shoal.codec.wire.Right;
 import shoal.verticles.peer.PeerConnection;
 
 /** What only the owner and the other administrators can do, since it takes their keys. Each method blocks for the disk. */
@@ -138,7 +137,8 @@ public final class Administrator {
                         redeemed.ledger());
             }
             book.versions().note(applicant);
-            return new MembershipFrame.Admitted(redeemed.membership().sign(book.key()).toBytes(), book.news());
+            return new MembershipFrame.Admitted(
+                    redeemed.membership().sign(book.key()).toBytes(), book.news());
         }
     }
 

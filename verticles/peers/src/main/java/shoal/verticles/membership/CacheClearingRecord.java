@@ -17,9 +17,9 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.Varint;
+import shoal.codec.wire.Right;
 import shoal.core.models.ModelList;
 import shoal.core.people.People;
-import shoal.codec.wire.Right;
 
 /** How often each owner's KV caches were cleared, as a version vector. Two machines that clear while apart thus both take effect. */
 public final class CacheClearingRecord extends ReplicatedRecord<Map<CacheClearingRecord.Key, Long>> {

@@ -1,7 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -18,6 +16,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.MembershipFrame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
+import shoal.core.lifecycle.Inventory;
 import shoal.core.member.Administration;
 import shoal.core.member.Member;
 import shoal.core.member.Membership;
@@ -25,10 +28,6 @@ import shoal.core.member.Roster;
 import shoal.core.member.Signed;
 import shoal.core.member.SwarmRecords;
 import shoal.core.models.ModelList;
-import shoal.core.lifecycle.Inventory;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Right;
-import shoal.codec.wire.Role;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.migration.RoleStoreMigration;
 import shoal.verticles.peer.PeerAuthorizer;

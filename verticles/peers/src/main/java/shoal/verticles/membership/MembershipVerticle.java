@@ -1,7 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.codec.wire.MembershipFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.eventbus.ReplyException;
@@ -23,16 +21,17 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
 import shoal.core.dht.DhtKeys;
 import shoal.core.member.ControlPlane;
 import shoal.core.member.Member;
 import shoal.core.member.NotAdmittedException;
 import shoal.core.member.Roster;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.Right;
-import shoal.codec.wire.Role;
-import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.DhtMessage;

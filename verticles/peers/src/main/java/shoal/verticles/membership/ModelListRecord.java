@@ -1,7 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.codec.wire.FileEntry;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,15 +15,16 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Overlays;
+import shoal.codec.wire.Right;
 import shoal.core.member.Charter;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFacts;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
 import shoal.core.models.SwarmModel;
-import shoal.codec.wire.ModelPreset;
-import shoal.codec.wire.Overlays;
-import shoal.codec.wire.Right;
 import shoal.verticles.peer.PeerConnection;
 
 /** The swarm's models as this machine knows them. Its listeners also hear of each new roster, which says which models stay loaded. */

@@ -1,7 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -13,6 +11,7 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.Varint;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.Right;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.OrderCodec;

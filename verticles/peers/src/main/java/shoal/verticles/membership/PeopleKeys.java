@@ -9,12 +9,12 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.command.CommandException;
+import shoal.codec.wire.ErrorCode;
 import shoal.core.member.Member;
 import shoal.core.people.Device;
 import shoal.core.people.People;
 import shoal.core.people.Person;
 import shoal.core.people.Secrets;
-import shoal.codec.wire.ErrorCode;
 
 /** What an administrator does about people. Each method blocks, and throws {@link IllegalArgumentException} with cause and remedy. */
 public record PeopleKeys(PeopleRecord book) {

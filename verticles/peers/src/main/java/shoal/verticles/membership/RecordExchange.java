@@ -1,7 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.codec.wire.MembershipFrame;
-
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -18,6 +16,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.PeerConnection;
 
@@ -55,7 +54,8 @@ public final class RecordExchange {
     Future<Void> asGuest(PeerConnection peer) {
         return peer.ask(StreamKind.MEMBERS, book.credentials(), TIMEOUT)
                 .compose(answer -> context.executeBlocking(
-                        Executors.callable(() -> book.consider((MembershipFrame.RosterNews) answer, ExchangePeer.of(peer))),
+                        Executors.callable(
+                                () -> book.consider((MembershipFrame.RosterNews) answer, ExchangePeer.of(peer))),
                         false))
                 .mapEmpty();
     }

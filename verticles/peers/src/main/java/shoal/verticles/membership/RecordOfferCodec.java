@@ -1,7 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -9,6 +7,7 @@ import java.util.stream.Stream;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
 
 /** Reads and writes an offer of records that has several parts. */
 final class RecordOfferCodec {

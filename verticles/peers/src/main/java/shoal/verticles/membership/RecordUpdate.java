@@ -1,7 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
@@ -10,6 +8,7 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
 
 /**
  * One message of a {@link RecordExchange}.

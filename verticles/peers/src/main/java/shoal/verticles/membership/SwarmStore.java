@@ -1,7 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -19,6 +17,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
+import shoal.codec.wire.Right;
 import shoal.core.member.Administration;
 import shoal.core.member.Charter;
 import shoal.core.member.Ledger;
@@ -29,8 +30,6 @@ import shoal.core.member.Signed;
 import shoal.core.member.SwarmRecords;
 import shoal.core.models.ModelList;
 import shoal.core.people.People;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.Right;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.identity.Identity;

@@ -11,12 +11,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
 import shoal.core.people.Device;
 import shoal.core.people.People;
 import shoal.core.people.Person;
 import shoal.core.people.Usage;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.Right;
 
 /** How much the swarm's people have used it. Counting never blocks: the counts enter the value at the next merge. */
 public final class UsageRecord extends ReplicatedRecord<ByteBuffer> {

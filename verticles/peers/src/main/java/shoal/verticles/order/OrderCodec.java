@@ -1,7 +1,5 @@
 package shoal.verticles.order;
 
-import shoal.codec.wire.MembershipFrame;
-
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
 import java.lang.reflect.ParameterizedType;
@@ -10,6 +8,7 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.JsonNode;
@@ -95,7 +94,8 @@ public final class OrderCodec {
 
     private static <T> T read(Class<T> type, Frame frame) {
         try {
-            if (frame instanceof MembershipFrame.Order(String json) && JSON.readValue(json, type) instanceof T message) {
+            if (frame instanceof MembershipFrame.Order(String json)
+                    && JSON.readValue(json, type) instanceof T message) {
                 return message;
             }
             throw new MalformedException("an order was answered with no JSON object");

@@ -1,13 +1,12 @@
 package shoal.verticles.peer;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.vertx.core.Future;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.PeerInfo;
 import shoal.codec.wire.Right;

@@ -1,7 +1,5 @@
 package shoal.verticles.peer;
 
-import shoal.codec.wire.MembershipFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.util.List;
@@ -12,6 +10,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.Identity;
 

@@ -1,7 +1,5 @@
 package shoal.verticles.peer;
 
-import shoal.codec.wire.DhtFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
@@ -11,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.StreamKind;
 
 /** Measures how long packets take to peers and back: the best of a few questions that need no work. */

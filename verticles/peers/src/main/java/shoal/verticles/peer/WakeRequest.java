@@ -1,11 +1,10 @@
 package shoal.verticles.peer;
 
-import shoal.codec.wire.LivenessFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import shoal.codec.wire.LivenessFrame;
 import shoal.codec.wire.StreamKind;
 
 /** Tells a coordinator that a request needs its nodes, so that it wakes those that sleep. */

@@ -1,6 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.DhtFrame;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.internal.ContextInternal;
@@ -22,23 +21,27 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.relay.Mark;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Role;
+import shoal.core.relay.Mark;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
+
 /** An endpoint's connections: one to each peer, made when it is wanted and kept alive while it is of use. It lives on the event loop. */
 final class ConnectionTable {
-private static final Logger LOG = LoggerFactory.getLogger(ConnectionTable.class);
+    private static final Logger LOG = LoggerFactory.getLogger(ConnectionTable.class);
 
     private static final int MAX_ADDRESS_BOOK = 4096;
 
     /** A status leaves a connection to each member, and each that is kept costs pings. This many cover the controllers and administrators. */
     private static final int MAX_KEPT_UNUSED = 8;
+
     private final Map<NodeId, QuicPeer> peers = new HashMap<>();
 
     /** Connections under a {@link StaleConnectionCheck}. Callers wait for its verdict, since what they sent into a dead one would vanish unnoticed. */
     private final Map<QuicPeer, Future<?>> doubted = new HashMap<>();
+
     private final Set<QuicPeer> connections = new HashSet<>();
     private final Set<QuicPeer> fromBeforeSleep = new HashSet<>();
     private final Map<Endpoint, Future<QuicPeer>> dialing = new HashMap<>();
@@ -50,36 +53,41 @@ private static final Logger LOG = LoggerFactory.getLogger(ConnectionTable.class)
 
     private long awakeAtMillis = System.currentTimeMillis();
 
-private final ContextInternal loop;
-private final QuicEndpoint.Timeouts timeout;
-private final NatTraversal routing;
-private final UpgradeChannel upgrades;
-private final Predicate<NodeId> isOwn;
+    private final ContextInternal loop;
+    private final QuicEndpoint.Timeouts timeout;
+    private final NatTraversal routing;
+    private final UpgradeChannel upgrades;
+    private final Predicate<NodeId> isOwn;
 
-ConnectionTable(ContextInternal loop, QuicEndpoint.Timeouts timeout, NatTraversal routing, UpgradeChannel upgrades, Predicate<NodeId> isOwn) {
-this.loop = loop;
-this.timeout = timeout;
-this.routing = routing;
-this.upgrades = upgrades;
-this.isOwn = isOwn;
-}
+    ConnectionTable(
+            ContextInternal loop,
+            QuicEndpoint.Timeouts timeout,
+            NatTraversal routing,
+            UpgradeChannel upgrades,
+            Predicate<NodeId> isOwn) {
+        this.loop = loop;
+        this.timeout = timeout;
+        this.routing = routing;
+        this.upgrades = upgrades;
+        this.isOwn = isOwn;
+    }
 
-/** Every open connection, also those of guests and of other versions. */
-List<QuicPeer> all() {
-return List.copyOf(connections);
-}
+    /** Every open connection, also those of guests and of other versions. */
+    List<QuicPeer> all() {
+        return List.copyOf(connections);
+    }
 
-/** The one connection that is in use for each peer. */
-List<PeerConnection> peers() {
-return List.copyOf(peers.values());
-}
+    /** The one connection that is in use for each peer. */
+    List<PeerConnection> peers() {
+        return List.copyOf(peers.values());
+    }
 
-@Nullable Contact contactOf(NodeId id) {
-return addressBook.get(id);
-}
+    @Nullable Contact contactOf(NodeId id) {
+        return addressBook.get(id);
+    }
 
-void add(QuicPeer peer) {
-connections.add(peer);
+    void add(QuicPeer peer) {
+        connections.add(peer);
         if (peer.isOfOtherVersion()) {
             upgrades.established(peer);
             return;
@@ -99,19 +107,19 @@ connections.add(peer);
         }
         LOG.debug("connected with {}", peer);
         peerListeners.forEach(listener -> listener.accept(peer));
-}
+    }
 
-/** A peer that does not acknowledge is gone: the transport gives the connection up when its time is over. */
-void ping() {
-noticeSleep();
-for (QuicPeer peer : inUse()) {
-// Any packet from the peer does what a ping would. A connection without streams gets every second one.
-long dueNanos = timeout.ping().toNanos() * (peer.openStreams() > 0 ? 3 : 6) / 4;
-if (!(peer.link() instanceof MigratingPath link) || link.silenceNanos() > dueNanos) {
-peer.say(new DhtFrame.Ping());
-}
-}
-}
+    /** A peer that does not acknowledge is gone: the transport gives the connection up when its time is over. */
+    void ping() {
+        noticeSleep();
+        for (QuicPeer peer : inUse()) {
+            // Any packet from the peer does what a ping would. A connection without streams gets every second one.
+            long dueNanos = timeout.ping().toNanos() * (peer.openStreams() > 0 ? 3 : 6) / 4;
+            if (!(peer.link() instanceof MigratingPath link) || link.silenceNanos() > dueNanos) {
+                peer.say(new DhtFrame.Ping());
+            }
+        }
+    }
 
     /** The connections that are kept alive. The others end at the idle timeout, unless the peer keeps them. */
     List<QuicPeer> inUse() {

@@ -16,9 +16,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ErrorCode;
 import shoal.core.relay.Mark;
 import shoal.core.relay.Route;
-import shoal.codec.wire.ErrorCode;
 import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.peer.PeerRefusedException;
 

@@ -1,9 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.DhtFrame;
-
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
@@ -31,6 +27,8 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
@@ -355,8 +353,8 @@ final class HelloHandshake {
     private void refuse(QuicConnection connection, QuicStream stream, ErrorCode code, String message) {
         endpoint.strangerLog().refused(observed(remote(connection)), StrangerLog.Cause.of(code), message);
         stream.handler(_ -> {});
-        stream.write(Buffer.buffer(
-                FrameEncoder.toBytes(new ConnectionFrame.Refused(code, Bounds.abridge(message, Frame.MAX_MESSAGE_CHARACTERS)))));
+        stream.write(Buffer.buffer(FrameEncoder.toBytes(
+                new ConnectionFrame.Refused(code, Bounds.abridge(message, Frame.MAX_MESSAGE_CHARACTERS)))));
         stream.end();
         endpoint.strangers().refused(connection, FAREWELL);
     }

@@ -1,6 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.net.QuicConnection;
@@ -10,35 +9,43 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+
 /** Hands each stream that a peer opens to whoever takes its kind, or turns it down. It lives on the endpoint's event loop. */
 final class IncomingStreams {
-private static final Logger LOG = LoggerFactory.getLogger(IncomingStreams.class);
+    private static final Logger LOG = LoggerFactory.getLogger(IncomingStreams.class);
 
     /** A frame gets its memory when it is announced, so the guests in the pool can claim no more than 8 MiB. */
     private static final int MAX_GUEST_STREAMS = 8;
 
     private static final int MAX_GUEST_FRAME_BYTES = 8 * 1024;
 
-private final ContextInternal loop;
-private final Role role;
-private final StreamAcceptors acceptors;
-private final HelloHandshake greeting;
-private final UnauthenticatedConnections strangers;
-private final UpgradeChannel upgrades;
+    private final ContextInternal loop;
+    private final Role role;
+    private final StreamAcceptors acceptors;
+    private final HelloHandshake greeting;
+    private final UnauthenticatedConnections strangers;
+    private final UpgradeChannel upgrades;
 
-IncomingStreams(ContextInternal loop, Role role, StreamAcceptors acceptors, HelloHandshake greeting, UnauthenticatedConnections strangers, UpgradeChannel upgrades) {
-this.loop = loop;
-this.role = role;
-this.acceptors = acceptors;
-this.greeting = greeting;
-this.strangers = strangers;
-this.upgrades = upgrades;
-}
+    IncomingStreams(
+            ContextInternal loop,
+            Role role,
+            StreamAcceptors acceptors,
+            HelloHandshake greeting,
+            UnauthenticatedConnections strangers,
+            UpgradeChannel upgrades) {
+        this.loop = loop;
+        this.role = role;
+        this.acceptors = acceptors;
+        this.greeting = greeting;
+        this.strangers = strangers;
+        this.upgrades = upgrades;
+    }
 
     /** Reads the stream's kind, one byte for all kinds there are, and hands the rest on. */
     void opened(QuicConnection connection, NodeId id, QuicStream stream, @Nullable QuicPeer[] holder) {

@@ -1,7 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.internal.VertxInternal;
@@ -10,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.PeerInfo;
 import shoal.codec.wire.Right;

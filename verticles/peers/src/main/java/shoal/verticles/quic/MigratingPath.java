@@ -1,9 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.DhtFrame;
-
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -18,10 +14,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.DhtFrame;
+import shoal.codec.wire.Frame;
 import shoal.core.relay.Mark;
 import shoal.core.relay.PathChoice;
 import shoal.core.relay.Route;
-import shoal.codec.wire.Frame;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.peer.NetworkPath;

@@ -1,9 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.DhtFrame;
-
 import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.handler.codec.quic.QuicConnectionPathStats;
 import io.vertx.core.Future;
@@ -17,6 +13,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.AddressScopes;

@@ -1,7 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.vertx.core.buffer.Buffer;
@@ -13,6 +11,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.peer.FrameStream;
 
@@ -76,7 +75,8 @@ final class NatProbeServer {
                                 asker.getPort(),
                                 Ip.endpoint(asker).host());
                     }
-                    stream.send(new ConnectionFrame.RelayChecking(socket.localAddress().port()));
+                    stream.send(new ConnectionFrame.RelayChecking(
+                            socket.localAddress().port()));
                 });
     }
 

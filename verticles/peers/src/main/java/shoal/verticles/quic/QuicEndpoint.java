@@ -1,10 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.DhtFrame;
-
-
 import io.netty.channel.Channel;
 import io.vertx.core.Context;
 import io.vertx.core.Deployable;
@@ -31,13 +26,15 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.relay.Mark;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.core.relay.Mark;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
@@ -55,24 +52,12 @@ import shoal.verticles.peer.RelayRegistration;
  */
 public final class QuicEndpoint implements PeerNetwork {
 
-
-
     private static final Logger LOG = LoggerFactory.getLogger(QuicEndpoint.class);
     static final Timeouts TIMEOUT =
             new Timeouts(Duration.ofSeconds(10), Duration.ofSeconds(2), Duration.ofSeconds(60), Duration.ofSeconds(30));
 
-
-
-
     /** That others have made, and on which they have rights. {@link UnauthenticatedConnections} bounds the rest. */
     private static final int MAX_TAKEN = 1024;
-
-
-
-
-
-
-
 
     private final VertxInternal vertx;
     private final Identity identity;
@@ -81,14 +66,6 @@ public final class QuicEndpoint implements PeerNetwork {
     private final int maxTaken;
     private final ContextInternal loop;
     private final StreamAcceptors acceptors = new StreamAcceptors();
-
-
-
-
-
-
-
-
 
     private volatile Supplier<List<Endpoint>> busMembers = List::of;
     private volatile Supplier<Future<?>> busOpener = Future::succeededFuture;
@@ -101,15 +78,13 @@ public final class QuicEndpoint implements PeerNetwork {
     private final UpgradeChannel upgrades;
     private final StrangerLog strangerLog = new StrangerLog(System.nanoTime());
     private final UnauthenticatedConnections strangers;
-private final QuicSockets sockets;
-private final ConnectionTable table;
-private final IncomingStreams incoming;
+    private final QuicSockets sockets;
+    private final ConnectionTable table;
+    private final IncomingStreams incoming;
 
     private volatile List<Endpoint> told;
 
-
     private long pings = -1;
-
 
     /**
      * How long it waits for others.
@@ -177,8 +152,8 @@ private final IncomingStreams incoming;
         this.strangers = new UnauthenticatedConnections(routing.underlay(), strangerLog);
         this.told = settings.advertised();
         this.sockets = new QuicSockets(this.vertx, settings, timeout.idle(), routing);
-this.table = new ConnectionTable(loop, timeout, routing, upgrades, this::isOwn);
-this.incoming = new IncomingStreams(loop, settings.role(), acceptors, greeting, strangers, upgrades);
+        this.table = new ConnectionTable(loop, timeout, routing, upgrades, this::isOwn);
+        this.incoming = new IncomingStreams(loop, settings.role(), acceptors, greeting, strangers, upgrades);
     }
 
     /** Falls silent without a word to any peer. Any thread may call it, and {@link #close} must still follow. */
@@ -228,37 +203,21 @@ this.incoming = new IncomingStreams(loop, settings.role(), acceptors, greeting, 
         return opened.future();
     }
 
-
-
     private void ping() {
-table.ping();
-routing.lookForCables();
-strangerLog.summarise(System.nanoTime());
-}
+        table.ping();
+        routing.lookForCables();
+        strangerLog.summarise(System.nanoTime());
+    }
 
-/** A plain connection follows a new address of this side only after a packet has come from there. */
+    /** A plain connection follows a new address of this side only after a packet has come from there. */
     void pingNow() {
         table.inUse().forEach(peer -> peer.say(new DhtFrame.Ping()));
     }
-
-
-
-
 
     /** Replaces the wall clock, for tests. */
     void useClock(InstantSource clock) {
         table.wallClock = clock;
     }
-
-
-
-
-
-
-
-
-
-
 
     @Override
     public Vertx vertx() {
@@ -328,7 +287,7 @@ strangerLog.summarise(System.nanoTime());
             return routing.tunnels().listen().recover(failure -> {
                 LOG.warn(
                         "TCP {} cannot be used: {}. Machines without UDP cannot use this relay; choose another --port.",
-bound(),
+                        bound(),
                         rootMessage(failure));
                 return Future.succeededFuture();
             });
@@ -465,14 +424,10 @@ bound(),
         return id.equals(nodeId()) && settings.bind() != null;
     }
 
-
-
     @Override
     public void introduce(Contact contact) {
         loop.runOnContext(_ -> table.remember(contact));
     }
-
-
 
     @Override
     public Future<List<PeerConnection>> connected() {
@@ -501,8 +456,6 @@ bound(),
         return acceptors.kinds();
     }
 
-
-
     @Override
     public Future<PeerConnection> connect(Endpoint target) {
         NodeId named = settings.bind() != null && target.equals(here()) ? nodeId() : target.peer();
@@ -530,8 +483,6 @@ bound(),
             return routing.dialler().reachAsGuest(prefix, all).map(peer -> peer);
         });
     }
-
-
 
     // ------------------------------------------------------------------------------------ streams that come
 
@@ -570,12 +521,6 @@ bound(),
         strangers.admitted(connection);
     }
 
-
-
-
-
-
-
     // -------------------------------------------------------------------------------------------------- peers
 
     /** The hello is done. On the event loop. */
@@ -586,15 +531,12 @@ bound(),
         }
         if (peer.isOutgoing()) {
             peer.connection()
-                    .streamHandler(stream -> incoming.opened(peer.connection(), peer.id(), stream, new QuicPeer[] {peer}));
+                    .streamHandler(
+                            stream -> incoming.opened(peer.connection(), peer.id(), stream, new QuicPeer[] {peer}));
             peer.connection().closeHandler(_ -> table.lost(peer));
         }
-table.add(peer);
+        table.add(peer);
     }
-
-
-
-
 
     Future<FrameStream> openStream(QuicPeer peer, StreamKind kind, Context owner) {
         Promise<FrameStream> opened = ((ContextInternal) owner).promise();
@@ -622,8 +564,6 @@ table.add(peer);
         return onLoop(() -> ConnectionTable.closed(peer));
     }
 
-
-
     /** Closes all connections and the socket. */
     public Future<Void> close() {
         return onLoop(() -> {
@@ -638,8 +578,6 @@ table.add(peer);
                     .transform(_ -> sockets.close());
         });
     }
-
-
 
     private <T> Future<T> onLoop(Supplier<Future<T>> task) {
         Promise<T> done = vertx.promise();

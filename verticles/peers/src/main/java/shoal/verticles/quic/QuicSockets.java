@@ -1,6 +1,7 @@
 package shoal.verticles.quic;
 
 import static io.vertx.core.net.QuicCongestionControlAlgorithm.BBR;
+
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelInitializer;
 import io.vertx.core.Future;
@@ -28,6 +29,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Protocol;
 import shoal.verticles.identity.Identity;
+
 /** An endpoint's QUIC client and server: their TLS and transport settings, and the UDP port that they share. */
 public final class QuicSockets {
     /**
@@ -42,31 +44,31 @@ public final class QuicSockets {
 
     private static final int MAX_STREAMS = 4096;
 
-private final VertxInternal vertx;
-private final QuicEndpoint.Settings settings;
-private final Duration idle;
-private final NatTraversal routing;
-private @Nullable QuicServer server;
-private Endpoint bound;
+    private final VertxInternal vertx;
+    private final QuicEndpoint.Settings settings;
+    private final Duration idle;
+    private final NatTraversal routing;
+    private @Nullable QuicServer server;
+    private Endpoint bound;
 
-QuicSockets(VertxInternal vertx, QuicEndpoint.Settings settings, Duration idle, NatTraversal routing) {
-this.vertx = vertx;
-this.settings = settings;
-this.idle = idle;
-this.routing = routing;
-this.bound = settings.bind() == null ? new Endpoint("0.0.0.0", 0) : settings.bind();
-}
+    QuicSockets(VertxInternal vertx, QuicEndpoint.Settings settings, Duration idle, NatTraversal routing) {
+        this.vertx = vertx;
+        this.settings = settings;
+        this.idle = idle;
+        this.routing = routing;
+        this.bound = settings.bind() == null ? new Endpoint("0.0.0.0", 0) : settings.bind();
+    }
 
-Endpoint bound() {
-return bound;
-}
+    Endpoint bound() {
+        return bound;
+    }
 
-Future<Void> close() {
-return (server == null ? Future.succeededFuture() : server.close()).transform(_ -> routing.closeSockets());
-}
+    Future<Void> close() {
+        return (server == null ? Future.succeededFuture() : server.close()).transform(_ -> routing.closeSockets());
+    }
 
     /** Binds the sockets. */
-Future<Void> open(Identity identity, UnauthenticatedConnections strangers, Consumer<QuicConnection> accepted) {
+    Future<Void> open(Identity identity, UnauthenticatedConnections strangers, Consumer<QuicConnection> accepted) {
         KeyCertOptions keys = KeyCertOptions.wrap(new HandshakeKey(identity));
         TrustOptions trust = TrustOptions.wrap(new SelfSignedTrustManager());
         List<String> protocols = List.of(settings.protocol(), Protocol.UPGRADE);

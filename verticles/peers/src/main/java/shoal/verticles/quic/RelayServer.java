@@ -1,7 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPromise;
 import java.net.InetSocketAddress;
@@ -15,11 +13,12 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Right;
 import shoal.core.relay.Mark;
 import shoal.core.relay.RelayBudget;
 import shoal.core.relay.Route;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Right;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
 

@@ -1,7 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPromise;
 import io.vertx.core.Future;
@@ -14,10 +12,11 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.relay.Route;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
+import shoal.core.relay.Route;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.RelayRegistration;
 

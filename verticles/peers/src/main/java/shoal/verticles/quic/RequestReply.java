@@ -1,11 +1,10 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.internal.VertxInternal;
 import java.time.Duration;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;

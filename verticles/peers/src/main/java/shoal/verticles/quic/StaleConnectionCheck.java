@@ -1,13 +1,12 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.DhtFrame;
-
 import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.handler.codec.quic.QuicConnectionStats;
 import io.vertx.core.Future;
 import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.internal.PromiseInternal;
 import io.vertx.core.internal.net.QuicConnectionInternal;
+import shoal.codec.wire.DhtFrame;
 
 /**
  * Finds out whether a peer's earlier connection is dead, once that peer has made a later one. A machine that has crashed and started again

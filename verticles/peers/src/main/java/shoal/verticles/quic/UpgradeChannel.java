@@ -1,9 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.DhtFrame;
-
-import shoal.codec.wire.MembershipFrame;
-
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.util.HashMap;
@@ -13,8 +9,10 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.OtherVersionException;
@@ -120,7 +118,8 @@ final class UpgradeChannel {
     /** By these the other machine knows that this one is on, so that it replaces none of its copies, and shows the sentence in its status. */
     private @Nullable Frame ownAnswer(QuicPeer peer, Frame question) {
         if (orderIn(question).equals("warnings")) {
-            return new MembershipFrame.Order(JsonMapper.shared().writeValueAsString(Map.of("texts", List.of(sentence(peer)))));
+            return new MembershipFrame.Order(
+                    JsonMapper.shared().writeValueAsString(Map.of("texts", List.of(sentence(peer)))));
         }
         return question instanceof DhtFrame.Ping ? new DhtFrame.Pong() : null;
     }

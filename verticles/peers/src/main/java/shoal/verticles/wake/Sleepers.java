@@ -1,7 +1,5 @@
 package shoal.verticles.wake;
 
-import shoal.codec.wire.LivenessFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -18,9 +16,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
-import shoal.core.wake.Waking;
+import shoal.codec.wire.LivenessFrame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.core.wake.Waking;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
@@ -70,7 +69,11 @@ public final class Sleepers extends VerticleBase {
     }
 
     @SuppressWarnings("NullAway.Init") // the driver needs the verticle's context
-    Sleepers(PeerNetwork peers, CommandBus bus, String cluster, Function<LivenessFrame.WakeOffer, Future<Boolean>> sendHere) {
+    Sleepers(
+            PeerNetwork peers,
+            CommandBus bus,
+            String cluster,
+            Function<LivenessFrame.WakeOffer, Future<Boolean>> sendHere) {
         this.peers = peers;
         this.bus = bus;
         this.cluster = cluster;
@@ -172,16 +175,19 @@ public final class Sleepers extends VerticleBase {
         if (!peer.is(Role.NODE) || !isOurs(peer)) {
             return Future.succeededFuture();
         }
-        return peer.ask(StreamKind.WAKE, new LivenessFrame.AskWakeOffer(), timeout).onSuccess(answer -> {
-            if (!(answer instanceof LivenessFrame.WakeOffer offer)) {
-                offers.remove(peer.id());
-            } else if (!offer.equals(offers.putLast(peer.id(), offer))) {
-                LOG.info("node {} may sleep; a request will wake it", peer.id().toShortHex());
-            }
-            if (offers.size() > MAX_OFFERS) {
-                offers.pollFirstEntry();
-            }
-        });
+        return peer.ask(StreamKind.WAKE, new LivenessFrame.AskWakeOffer(), timeout)
+                .onSuccess(answer -> {
+                    if (!(answer instanceof LivenessFrame.WakeOffer offer)) {
+                        offers.remove(peer.id());
+                    } else if (!offer.equals(offers.putLast(peer.id(), offer))) {
+                        LOG.info(
+                                "node {} may sleep; a request will wake it",
+                                peer.id().toShortHex());
+                    }
+                    if (offers.size() > MAX_OFFERS) {
+                        offers.pollFirstEntry();
+                    }
+                });
     }
 
     private boolean isOurs(PeerConnection peer) {

@@ -1,7 +1,5 @@
 package shoal.verticles.wake;
 
-import shoal.codec.wire.LivenessFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.util.Optional;
@@ -10,6 +8,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.LivenessFrame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
@@ -71,7 +70,8 @@ public final class WakeVerticle extends VerticleBase {
                         Future.all(bus.coordinators().stream()
                                         .map(each -> each.ask(BusAddresses.NEED_NODES, wish))
                                         .toList())
-                                .map(woken -> new LivenessFrame.WakeDone(woken.list().contains(true))));
+                                .map(woken ->
+                                        new LivenessFrame.WakeDone(woken.list().contains(true))));
             } else if (!stream.peer().isCoordinatorOf(cluster)) {
                 stream.refuse(ErrorCode.NOT_ALLOWED, "machines are woken by this cluster's coordinators alone.");
             } else if (frame instanceof LivenessFrame.WakeNeighbour(LivenessFrame.WakeOffer sleeper)) {

@@ -1,16 +1,10 @@
 package shoal.verticles.bus;
 
-import static org.junit.jupiter.api.Assertions.assertTrue;
-
-import static org.junit.jupiter.api.Assertions.assertInstanceOf;
-
-import com.hazelcast.nio.serialization.genericrecord.GenericRecord;
-
-import com.hazelcast.nio.serialization.HazelcastSerializationException;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.hazelcast.client.HazelcastClient;
 import com.hazelcast.client.config.ClientConfig;
@@ -23,6 +17,8 @@ import com.hazelcast.internal.serialization.impl.compact.SchemaService;
 import com.hazelcast.nio.ObjectDataInput;
 import com.hazelcast.nio.ObjectDataOutput;
 import com.hazelcast.nio.serialization.DataSerializable;
+import com.hazelcast.nio.serialization.HazelcastSerializationException;
+import com.hazelcast.nio.serialization.genericrecord.GenericRecord;
 import com.hazelcast.spi.exception.TargetNotMemberException;
 import com.hazelcast.spi.impl.SerializationServiceSupport;
 import io.vertx.core.VertxOptions;
@@ -132,23 +128,27 @@ class ClusteredEventBusTest {
     /** With its schema and without, alone and within a list. */
     @Test
     void aCompactRecordBecomesNoObjectOfItsClass() throws IOException {
-InternalSerializationService sender = new DefaultSerializationServiceBuilder().setSchemaService(new InMemorySchemas(new HashMap<>())).build();
-ClusteredEventBus cluster = found();
-try {
-var harmless = new Compacted(1);
-for (Object sent : List.of(harmless, new ArrayList<>(List.of(harmless)))) {
-for (Data data : List.<Data>of(sender.toData(sent), sender.toDataWithSchema(sent))) {
-assertEquals(sent, sender.toObject(data));
-try {
-assertInstanceOf(GenericRecord.class, serialisation(cluster).toObject(data));
-} catch (HazelcastSerializationException unknownSchema) {
-assertTrue(unknownSchema.getMessage().contains("schema"), unknownSchema::toString);
-}
-}}
-} finally {
-cluster.leave().await();
-}
-}
+        InternalSerializationService sender = new DefaultSerializationServiceBuilder()
+                .setSchemaService(new InMemorySchemas(new HashMap<>()))
+                .build();
+        ClusteredEventBus cluster = found();
+        try {
+            var harmless = new Compacted(1);
+            for (Object sent : List.of(harmless, new ArrayList<>(List.of(harmless)))) {
+                for (Data data : List.<Data>of(sender.toData(sent), sender.toDataWithSchema(sent))) {
+                    assertEquals(sent, sender.toObject(data));
+                    try {
+                        assertInstanceOf(
+                                GenericRecord.class, serialisation(cluster).toObject(data));
+                    } catch (HazelcastSerializationException unknownSchema) {
+                        assertTrue(unknownSchema.getMessage().contains("schema"), unknownSchema::toString);
+                    }
+                }
+            }
+        } finally {
+            cluster.leave().await();
+        }
+    }
 
     private static SerializationService serialisation(ClusteredEventBus cluster) {
         var manager = (HazelcastClusterManager) ((VertxInternal) cluster.vertx()).clusterManager();

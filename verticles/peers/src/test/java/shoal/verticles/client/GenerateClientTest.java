@@ -1,32 +1,19 @@
 package shoal.verticles.client;
 
-import java.nio.charset.StandardCharsets;
-
-import java.util.Arrays;
-
-import shoal.codec.base.LayerRange;
-
-import java.util.concurrent.ConcurrentHashMap;
-
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.StageEntry;
-
-import shoal.codec.wire.StopReason;
-
-import shoal.codec.wire.GenerationFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.vertx.core.Vertx;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
@@ -40,19 +27,24 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
+import shoal.codec.wire.StageEntry;
+import shoal.codec.wire.StopReason;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.environment.Environment;
-import shoal.verticles.identity.Identity;
 import shoal.testkit.lab.Conditions;
 import shoal.testkit.lab.UdpPath;
+import shoal.verticles.environment.Environment;
+import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
@@ -66,7 +58,7 @@ class GenerateClientTest {
     private final Vertx vertx = Vertx.vertx();
     private final List<QuicEndpoint> endpoints = new ArrayList<>();
     private final Map<FrameStream, Integer> resumed = new ConcurrentHashMap<>();
-private final List<String> heard = new CopyOnWriteArrayList<>();
+    private final List<String> heard = new CopyOnWriteArrayList<>();
 
     @BeforeAll
     static void openClient() {
@@ -96,8 +88,10 @@ private final List<String> heard = new CopyOnWriteArrayList<>();
         return listening(stream -> stream.onFrame(frame -> {
             switch (frame) {
                 case GenerationFrame.AskWaiting _ -> stream.send(new GenerationFrame.Waiting(""));
-                case GenerationFrame.AskState _ -> stream.send(new GenerationFrame.StateReport(Hash256.ZERO, duty.get(), ""));
-                case GenerationFrame.Resume(Progress progress) -> resumed.put(stream, progress.tokens().size());
+                case GenerationFrame.AskState _ ->
+                    stream.send(new GenerationFrame.StateReport(Hash256.ZERO, duty.get(), ""));
+                case GenerationFrame.Resume(Progress progress) ->
+                    resumed.put(stream, progress.tokens().size());
                 default -> asked.accept(stream, frame);
             }
         }));
@@ -139,7 +133,8 @@ private final List<String> heard = new CopyOnWriteArrayList<>();
         return listening(duty::get, (stream, _) -> {
             duty.set(CoordinatorState.STANDING_BY);
             tell(stream, upTo(7));
-            stream.send(new ConnectionFrame.Refused(ErrorCode.NOT_READY, "another coordinator works for the model now"));
+            stream.send(
+                    new ConnectionFrame.Refused(ErrorCode.NOT_READY, "another coordinator works for the model now"));
         });
     }
 
@@ -197,8 +192,8 @@ private final List<String> heard = new CopyOnWriteArrayList<>();
 
     private Sampling samplingSent(Consumer<FrameStream> askedForDefaults) {
         var sent = new CompletableFuture<Sampling>();
-        Endpoint standby =
-                listening(() -> CoordinatorState.STANDING_BY, (stream, _) -> stream.refuse(ErrorCode.NOT_READY, "it stands by"));
+        Endpoint standby = listening(
+                () -> CoordinatorState.STANDING_BY, (stream, _) -> stream.refuse(ErrorCode.NOT_READY, "it stands by"));
         Endpoint working = listening(() -> CoordinatorState.SERVING, (stream, frame) -> {
             if (frame instanceof GenerationFrame.Generate request) {
                 sent.complete(request.sampling());

@@ -59,11 +59,11 @@ class SavedSecretTest {
         try {
             QuicEndpoint here = open(vertx, marked);
             byte[] reading = TEXT.getBytes(StandardCharsets.UTF_8);
-                QuicEndpoint there = open(vertx, ClusterSecret.of(reading));
-                assertEquals(there.nodeId(), here.connect(there.bound()).await().id());
-                assertEquals(here.nodeId(), there.connect(here.bound()).await().id());
-                busTrust(ClusterSecret.of(reading)).checkClientTrusted(shown, "EC");
-            
+            QuicEndpoint there = open(vertx, ClusterSecret.of(reading));
+            assertEquals(there.nodeId(), here.connect(there.bound()).await().id());
+            assertEquals(here.nodeId(), there.connect(here.bound()).await().id());
+            busTrust(ClusterSecret.of(reading)).checkClientTrusted(shown, "EC");
+
             ClusterSecret other = ClusterSecret.of(new byte[16]);
             QuicEndpoint stranger = open(vertx, other);
             assertThrows(

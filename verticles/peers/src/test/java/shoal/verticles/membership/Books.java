@@ -1,9 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.MembershipFrame;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,6 +9,10 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.MembershipFrame;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Right;
 import shoal.core.member.Act;
 import shoal.core.member.Administration;
 import shoal.core.member.Charter;
@@ -21,8 +21,6 @@ import shoal.core.member.Membership;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.people.Person;
-import shoal.codec.wire.ModelPreset;
-import shoal.codec.wire.Right;
 
 /** Real keys and stores, whose records meet without a network. */
 final class Books {
@@ -39,7 +37,8 @@ final class Books {
         return admit(inviter, store, serial, Right.COMPUTE);
     }
 
-    static MembershipFrame.Admitted admit(LocalSwarmRecords inviter, Path store, long serial, Right right) throws IOException {
+    static MembershipFrame.Admitted admit(LocalSwarmRecords inviter, Path store, long serial, Right right)
+            throws IOException {
         var member = new Member(
                 serial,
                 LocalSwarmRecords.machineKey(store).nodeId(),

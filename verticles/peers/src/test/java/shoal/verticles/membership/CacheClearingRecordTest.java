@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.Varint;
-import shoal.core.serving.Users;
 import shoal.codec.wire.Right;
+import shoal.core.serving.Users;
 
 final class CacheClearingRecordTest {
     @TempDir

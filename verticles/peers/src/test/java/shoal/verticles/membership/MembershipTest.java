@@ -1,9 +1,5 @@
 package shoal.verticles.membership;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.MembershipFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -41,17 +37,19 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
+import shoal.codec.wire.Protocol;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
 import shoal.core.member.Charter;
 import shoal.core.member.Member;
 import shoal.core.member.Signed;
 import shoal.core.models.ModelEntry;
 import shoal.core.people.Person;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.Protocol;
-import shoal.codec.wire.Right;
-import shoal.codec.wire.Role;
-import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.PageAccessMessage;
@@ -181,7 +179,8 @@ final class MembershipTest {
 
     private static ErrorCode answer(Machine from, Machine to, StreamKind kind) {
         return assertThrows(
-                        PeerRefusedException.class, () -> from.ask(to, kind, new ConnectionFrame.Refused(ErrorCode.INTERNAL, "")))
+                        PeerRefusedException.class,
+                        () -> from.ask(to, kind, new ConnectionFrame.Refused(ErrorCode.INTERNAL, "")))
                 .code();
     }
 

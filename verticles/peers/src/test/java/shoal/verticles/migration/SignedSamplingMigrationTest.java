@@ -2,14 +2,10 @@ package shoal.verticles.migration;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import shoal.codec.wire.Sampling;
-
 import java.util.List;
-
 import org.junit.jupiter.api.Test;
-
+import shoal.codec.wire.Sampling;
 import shoal.codec.wire.ThinkingBudget;
-
 
 class SignedSamplingMigrationTest {
 
@@ -18,11 +14,15 @@ class SignedSamplingMigrationTest {
             # shoal thinking {"tokens":8,"isOpened":true,"open":"<think>","close":"</think>","signs":["</think>"],"closing":[5],"opening":[4]}
             """;
 
-    private static final ThinkingBudget BUDGET = new ThinkingBudget(8, true, "<think>", "</think>", List.of("</think>"), List.of(5), List.of(4));
+    private static final ThinkingBudget BUDGET =
+            new ThinkingBudget(8, true, "<think>", "</think>", List.of("</think>"), List.of(5), List.of(4));
 
     @Test
     void aBudgetInACommentBecomesItsField() {
-        assertEquals(Sampling.GREEDY.withThinking(BUDGET), SignedSamplingMigration.read(Sampling.GREEDY.withGrammar(COMMENT + "root ::= !<[2]>* # no other grammar")));
+        assertEquals(
+                Sampling.GREEDY.withThinking(BUDGET),
+                SignedSamplingMigration.read(
+                        Sampling.GREEDY.withGrammar(COMMENT + "root ::= !<[2]>* # no other grammar")));
         Sampling yes = Sampling.GREEDY.withGrammar("root ::= \"yes\"");
         assertEquals(yes.withThinking(BUDGET), SignedSamplingMigration.read(yes.withGrammar(COMMENT + yes.grammar())));
         assertEquals(yes, SignedSamplingMigration.read(yes));

@@ -1,7 +1,5 @@
 package shoal.verticles.order;
 
-import shoal.codec.wire.MembershipFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -12,6 +10,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.MalformedException;
+import shoal.codec.wire.MembershipFrame;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.NullNode;
 
@@ -83,7 +82,8 @@ class OrderCodecTest {
                         new Reply.Pages(null, null, null, null, null),
                         List.of(),
                         List.of()),
-                OrderCodec.readReply(new Order.Status(), new MembershipFrame.Order("{\"members\":[{\"name\":\"a\"}]}")));
+                OrderCodec.readReply(
+                        new Order.Status(), new MembershipFrame.Order("{\"members\":[{\"name\":\"a\"}]}")));
     }
 
     @Test

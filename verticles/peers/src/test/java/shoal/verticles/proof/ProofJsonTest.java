@@ -10,13 +10,13 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.base.MalformedException;
 import shoal.core.audit.AuditCodec;
 import shoal.core.audit.AuditMessage;
 import shoal.core.audit.Claim;
 import shoal.core.audit.Evidence;
 import shoal.core.audit.SignedClaim;
 import shoal.core.audit.SignedReceipt;
-import shoal.codec.base.MalformedException;
 import shoal.verticles.config.JsonText;
 import shoal.verticles.identity.Identity;
 
@@ -29,7 +29,9 @@ class ProofJsonTest {
     void anEarlierReceiptVerifiesAndKeepsItsFields() throws IOException {
         SignedReceipt receipt = earlier();
         receipt.check();
-        assertEquals(Files.readString(EARLIER).strip().replace("receipt 1", "receipt 2"), ProofJson.write(receipt).toString().replace("\"thinking\":null,", ""));
+        assertEquals(
+                Files.readString(EARLIER).strip().replace("receipt 1", "receipt 2"),
+                ProofJson.write(receipt).toString().replace("\"thinking\":null,", ""));
     }
 
     @Test

@@ -1,7 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -25,6 +23,7 @@ import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Introduction;
 import shoal.codec.wire.PeerInfo;

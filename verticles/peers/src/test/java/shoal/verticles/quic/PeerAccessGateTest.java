@@ -1,9 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.DhtFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -27,6 +23,8 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Introduction;
 import shoal.codec.wire.PeerInfo;
@@ -34,12 +32,12 @@ import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.UdpPath;
 import shoal.verticles.config.Home;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
-import shoal.testkit.lab.Conditions;
-import shoal.testkit.lab.UdpPath;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
@@ -208,7 +206,8 @@ final class PeerAccessGateTest {
         var features = new Introduction(
                 false, ByteBuffer.allocate(0), new PeerInfo(Set.of(StreamKind.MEMBERS), Right.GUEST, false, false));
         assertEquals(
-                new ConnectionFrame.Welcome("", Role.NODE, "", List.of(), guest.bound(), List.of(), Hash256.ZERO, features),
+                new ConnectionFrame.Welcome(
+                        "", Role.NODE, "", List.of(), guest.bound(), List.of(), Hash256.ZERO, features),
                 peer.welcome());
     }
 }

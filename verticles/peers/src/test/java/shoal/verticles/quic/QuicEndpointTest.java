@@ -1,13 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.GenerationFrame;
-
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.PieceFrame;
-
-import shoal.codec.wire.DhtFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -45,15 +37,19 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.CoordinatorState;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.identity.ClusterSecret;
-import shoal.verticles.identity.Identity;
 import shoal.testkit.lab.Conditions;
 import shoal.testkit.lab.UdpPath;
+import shoal.verticles.identity.ClusterSecret;
+import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
@@ -417,8 +413,11 @@ class QuicEndpointTest {
         for (QuicEndpoint asking : List.of(other, machine)) {
             PeerConnection peer = await(asking.connect(machine.contact()));
             assertEquals(machine.nodeId(), peer.id());
-            assertEquals(first, await(peer.ask(StreamKind.GENERATE, new GenerationFrame.AskState(), Duration.ofSeconds(5))));
-            assertEquals(second, await(peer.ask(StreamKind.GENERATE, new GenerationFrame.AskState(ROOT), Duration.ofSeconds(5))));
+            assertEquals(
+                    first, await(peer.ask(StreamKind.GENERATE, new GenerationFrame.AskState(), Duration.ofSeconds(5))));
+            assertEquals(
+                    second,
+                    await(peer.ask(StreamKind.GENERATE, new GenerationFrame.AskState(ROOT), Duration.ofSeconds(5))));
             refused(ErrorCode.UNSUPPORTED, "DHT", peer.ask(StreamKind.DHT, new DhtFrame.Ping(), Duration.ofSeconds(5)));
         }
     }

@@ -1,9 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.PieceFrame;
-
-import shoal.codec.wire.DhtFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -48,12 +44,14 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.relay.Mark;
-import shoal.core.relay.RelayBudget;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.core.relay.Mark;
+import shoal.core.relay.RelayBudget;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.FrameStream;
@@ -163,7 +161,10 @@ class RelayTest {
         byte[] prefix = Arrays.copyOf(member.nodeId().hash().toBytes(), 10);
         PeerConnection guest = await(stranger.connectAsGuest(prefix, List.of(NOWHERE)));
         assertEquals(member.nodeId(), guest.id());
-        refused(ErrorCode.NOT_ALLOWED, "'guest'", guest.ask(StreamKind.DHT, new DhtFrame.Ping(), Duration.ofSeconds(20)));
+        refused(
+                ErrorCode.NOT_ALLOWED,
+                "'guest'",
+                guest.ask(StreamKind.DHT, new DhtFrame.Ping(), Duration.ofSeconds(20)));
     }
 
     @Test
@@ -458,8 +459,8 @@ class RelayTest {
         new Random(7).nextBytes(piece);
         from.onStream(
                 StreamKind.PIECES,
-                stream ->
-                        stream.onFrame(_ -> stream.send(new PieceFrame.PieceData(Hash256.ZERO, 0, ByteBuffer.wrap(piece)))));
+                stream -> stream.onFrame(
+                        _ -> stream.send(new PieceFrame.PieceData(Hash256.ZERO, 0, ByteBuffer.wrap(piece)))));
         FrameStream stream = await(peer.open(StreamKind.PIECES));
         var left = new CountDownLatch(count);
         stream.onFrame(frame -> {

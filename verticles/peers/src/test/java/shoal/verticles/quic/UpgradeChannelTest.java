@@ -1,11 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.DhtFrame;
-
-import shoal.codec.wire.MembershipFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -31,10 +25,13 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Introduction;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.PeerInfo;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
@@ -158,7 +155,9 @@ class UpgradeChannelTest {
                         .code());
         assertEquals(
                 ErrorCode.VERSION,
-                assertInstanceOf(ConnectionFrame.Refused.class, answer(channel, StreamKind.COMMAND, new MembershipFrame.Envelope("{}")))
+                assertInstanceOf(
+                                ConnectionFrame.Refused.class,
+                                answer(channel, StreamKind.COMMAND, new MembershipFrame.Envelope("{}")))
                         .code());
     }
 

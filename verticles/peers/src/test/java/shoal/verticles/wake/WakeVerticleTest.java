@@ -1,7 +1,5 @@
 package shoal.verticles.wake;
 
-import shoal.codec.wire.LivenessFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -15,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.LivenessFrame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -71,7 +70,8 @@ class WakeVerticleTest {
         QuicEndpoint coordinator = open(Role.COORDINATOR);
         CommandBus bus = CommandBus.install(vertx);
         node.onStream(
-                StreamKind.WAKE, stream -> stream.onFrame(_ -> stream.send(new LivenessFrame.WakeOffer(2, 0xc0000200, 24))));
+                StreamKind.WAKE,
+                stream -> stream.onFrame(_ -> stream.send(new LivenessFrame.WakeOffer(2, 0xc0000200, 24))));
         try (var log = new CapturedLog()) {
             vertx.deployVerticle(_ -> {
                         bus.answerLocally(BusAddresses.SWARM_STATE, _ -> Future.failedFuture("it looks whom to wake"));

@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator;
 
-import shoal.codec.wire.FileEntry;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -15,11 +13,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
-import shoal.core.placement.PlacementReconciler;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Provenance;
 import shoal.core.failover.LeaderElection;
-import shoal.core.placement.PlacementEffect;
 import shoal.core.lifecycle.LifecycleEffect;
 import shoal.core.lifecycle.Runner;
+import shoal.core.placement.PlacementEffect;
+import shoal.core.placement.PlacementReconciler;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.CoordinatorEffect;
 import shoal.core.serving.Engine;
@@ -27,10 +30,6 @@ import shoal.core.serving.EngineEffect;
 import shoal.core.serving.EngineInput;
 import shoal.core.serving.Pipeline;
 import shoal.core.serving.RequestEvent;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.ModelPreset;
-import shoal.codec.wire.Provenance;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;

@@ -1,9 +1,5 @@
 package shoal.verticles.coordinator;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.JournalFrame;
-
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
@@ -21,17 +17,19 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.failover.Liveness;
+import shoal.codec.wire.Availability;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.JournalFrame;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.StreamKind;
 import shoal.core.failover.LeaderElection;
+import shoal.core.failover.Liveness;
 import shoal.core.lifecycle.ClusterState;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.CoordinatorInput;
 import shoal.core.serving.EngineInput;
-import shoal.codec.wire.Availability;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.ModelPreset;
-import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.CoordinatorDiscovery;
 import shoal.verticles.config.Profile;

@@ -10,20 +10,20 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.wire.CoordinatorState;
+import shoal.codec.wire.ErrorCode;
+import shoal.core.lifecycle.CoordinatorStatus;
+import shoal.core.lifecycle.LifecycleEffect;
+import shoal.core.lifecycle.MachineShortage;
+import shoal.core.lifecycle.ModelServingNodes;
+import shoal.core.lifecycle.Runner;
 import shoal.core.models.ModelFacts;
 import shoal.core.placement.Offloading;
 import shoal.core.placement.PlacementInput;
-import shoal.core.lifecycle.CoordinatorStatus;
-import shoal.core.lifecycle.MachineShortage;
-import shoal.core.lifecycle.ModelServingNodes;
-import shoal.core.lifecycle.LifecycleEffect;
-import shoal.core.lifecycle.Runner;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.Engine;
 import shoal.core.serving.EngineInput;
 import shoal.core.serving.Pipeline;
-import shoal.codec.wire.CoordinatorState;
-import shoal.codec.wire.ErrorCode;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.images.ProjectorFinder;
 import shoal.verticles.coordinator.model.ServedModel;
@@ -222,7 +222,12 @@ final class ModelStateReporter {
             return Runner.withoutModel(
                     notFound ? Runner.State.NOT_FOUND : Runner.State.STARTING,
                     new CoordinatorStatus(
-                            peers.nodeId(), task.file(), null, CoordinatorState.NOT_READY, false, driver.whyNotReady()));
+                            peers.nodeId(),
+                            task.file(),
+                            null,
+                            CoordinatorState.NOT_READY,
+                            false,
+                            driver.whyNotReady()));
         }
         ModelServingNodes nodes = state.ready() instanceof Pipeline pipeline && state.engine() instanceof Engine engine
                 ? new ModelServingNodes(

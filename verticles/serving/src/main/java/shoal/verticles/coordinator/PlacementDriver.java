@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator;
 
-import shoal.codec.wire.LivenessFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.util.ArrayList;
@@ -24,26 +22,27 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertShare;
+import shoal.codec.wire.Availability;
+import shoal.codec.wire.LivenessFrame;
+import shoal.core.failover.LeaderElection;
+import shoal.core.failover.Liveness;
 import shoal.core.placement.LayerWork;
 import shoal.core.placement.LikeSpeeds;
-import shoal.core.failover.Liveness;
 import shoal.core.placement.Member;
 import shoal.core.placement.MixturePlanner;
 import shoal.core.placement.NodeSpeeds;
+import shoal.core.placement.PipelineRoute;
+import shoal.core.placement.PlacementEffect;
+import shoal.core.placement.PlacementInput;
 import shoal.core.placement.PlacementPlanner;
 import shoal.core.placement.PlacementPolicy;
 import shoal.core.placement.PlacementReconciler;
-import shoal.core.placement.Situation;
 import shoal.core.placement.ShardHolders;
-import shoal.core.failover.LeaderElection;
-import shoal.core.placement.PlacementEffect;
-import shoal.core.placement.PlacementInput;
-import shoal.core.placement.PipelineRoute;
+import shoal.core.placement.Situation;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.Engine;
 import shoal.core.serving.EngineInput;
 import shoal.core.serving.Pipeline;
-import shoal.codec.wire.Availability;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
@@ -429,7 +428,9 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
             case PlacementEffect.Improve wish -> answer(wish.ticket(), () -> improve(wish));
             case PlacementEffect.Distrust(NodeId node) -> reconciler().speeds().slowed(node, System.nanoTime());
             case PlacementEffect.Load load ->
-                transfer(load.ticket(), loading.load(known(), load, () -> feed(new PlacementInput.Usable(load.ticket()))));
+                transfer(
+                        load.ticket(),
+                        loading.load(known(), load, () -> feed(new PlacementInput.Usable(load.ticket()))));
             case PlacementEffect.Unload unload ->
                 transfer(unload.ticket(), loading.unload(known(), unload.node(), unload.layers()));
             case PlacementEffect.Introduce spare ->
@@ -443,7 +444,10 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
                 bus.tell(BusAddresses.WAITING, new JobMessage.Waiting(reason, false));
             case PlacementEffect.Note(boolean warning, String text) ->
                 LOG.atLevel(warning ? Level.WARN : Level.INFO).log("{}", text);
-            case PlacementEffect.Try _, PlacementEffect.TryWithAnswers _, PlacementEffect.Use _, PlacementEffect.Suspend _ ->
+            case PlacementEffect.Try _,
+                    PlacementEffect.TryWithAnswers _,
+                    PlacementEffect.Use _,
+                    PlacementEffect.Suspend _ ->
                 throw new IllegalArgumentException(effect.getClass().getSimpleName() + " is the coordinator's own");
         }
     }

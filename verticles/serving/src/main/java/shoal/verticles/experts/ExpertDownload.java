@@ -1,9 +1,5 @@
 package shoal.verticles.experts;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.ExpertFrame;
-
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,13 +7,15 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.expert.ExpertBuffer;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
-import shoal.core.holders.RangeProof;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ExpertFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
+import shoal.core.holders.RangeProof;
+import shoal.engine.expert.ExpertBuffer;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
@@ -55,7 +53,8 @@ final class ExpertDownload {
     }
 
     private void hear(Frame frame) {
-        unqueuedBytes -= frame instanceof ExpertFrame.ExpertData data ? data.bytes().remaining() : 1;
+        unqueuedBytes -=
+                frame instanceof ExpertFrame.ExpertData data ? data.bytes().remaining() : 1;
         if (unqueuedBytes < 0) {
             throw new MalformedException("more came than the expert has");
         }
@@ -122,7 +121,8 @@ final class ExpertDownload {
                 fromMemory = data.fromMemory();
                 yield data.bytes().slice();
             }
-            case ConnectionFrame.Refused(ErrorCode code, String message) -> throw new PeerRefusedException(code, message);
+            case ConnectionFrame.Refused(ErrorCode code, String message) ->
+                throw new PeerRefusedException(code, message);
             case Frame other -> throw new PeerRefusedException(ErrorCode.MALFORMED, "it sent " + other.type());
         };
     }

@@ -5,12 +5,12 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.expert.ExpertCache;
-import shoal.engine.model.Stage;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
+import shoal.engine.expert.ExpertCache;
+import shoal.engine.model.Stage;
 
 /** The experts of some layers of a file, as other machines may use them. Safe for several threads. */
 public final class HeldStage {

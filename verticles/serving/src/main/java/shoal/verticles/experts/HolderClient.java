@@ -1,9 +1,5 @@
 package shoal.verticles.experts;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.ExpertFrame;
-
 import io.vertx.core.Context;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -20,19 +16,21 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.engine.expert.ExpertBuffer;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.metainfo.Metainfo;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ExpertFrame;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.StreamKind;
 import shoal.core.holders.HolderTable;
 import shoal.core.holders.RangeProof;
 import shoal.core.holders.Source;
-import shoal.codec.metainfo.BlockHasher;
-import shoal.codec.metainfo.Metainfo;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.StreamKind;
+import shoal.engine.expert.ExpertBuffer;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
@@ -179,8 +177,8 @@ public final class HolderClient implements AutoCloseable {
         var download = new ExpertDownload(proofs);
         holder.downloads.add(download);
         table.underWay(peer, 1);
-        context.runOnContext(
-                _ -> download.begin(holder.peer, new ExpertFrame.RequestExpert(file.piecesRoot(), id.layer(), id.expert())));
+        context.runOnContext(_ ->
+                download.begin(holder.peer, new ExpertFrame.RequestExpert(file.piecesRoot(), id.layer(), id.expert())));
         List<RangeProof.Margins> margins;
         try {
             margins = download.await(into, timeoutNanos);

@@ -3,11 +3,11 @@ package shoal.verticles.experts;
 import java.io.IOException;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import shoal.codec.expert.ExpertId;
+import shoal.codec.expert.ExpertRegistry;
 import shoal.engine.expert.DiskExperts;
 import shoal.engine.expert.ExpertBuffer;
 import shoal.engine.model.Presence;
-import shoal.codec.expert.ExpertId;
-import shoal.codec.expert.ExpertRegistry;
 
 /** The experts in a stage's own file, which may be sparse and may still grow. Safe for several threads. */
 final class OwnDisk implements AutoCloseable {

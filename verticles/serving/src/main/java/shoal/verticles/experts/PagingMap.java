@@ -8,12 +8,12 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.expert.ExpertEvent;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.core.holders.Source;
+import shoal.engine.expert.ExpertEvent;
 import shoal.verticles.bus.StageMessage;
 
 /**

@@ -3,9 +3,9 @@ package shoal.verticles.group;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.Kernels;
-import shoal.engine.model.Stage;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.engine.model.Stage;
 
 /**
  * What groups need of the node that they run on. None of it blocks.

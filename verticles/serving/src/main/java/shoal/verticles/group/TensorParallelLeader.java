@@ -18,8 +18,6 @@ import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.group.Mesh;
 import shoal.bridge.kernel.group.MeshException;
 import shoal.bridge.kernel.host.GroupLeader;
-import shoal.engine.model.Stage;
-import shoal.engine.model.StageHelpers;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Endpoint;
@@ -31,6 +29,8 @@ import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageHelpers;
 import shoal.verticles.mesh.MeshPort;
 import shoal.verticles.peer.PeerRefusedException;
 

@@ -16,8 +16,8 @@ import shoal.bridge.kernel.host.HelperStage;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.codec.command.CommandException;
 import shoal.codec.group.Assignment;
-import shoal.codec.group.RowShares;
 import shoal.codec.group.GroupMessage;
+import shoal.codec.group.RowShares;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.mesh.MeshPort;
 

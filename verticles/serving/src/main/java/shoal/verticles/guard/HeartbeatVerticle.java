@@ -1,7 +1,5 @@
 package shoal.verticles.guard;
 
-import shoal.codec.wire.LivenessFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -19,12 +17,13 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
-import shoal.core.serving.Leases;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.LivenessFrame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.core.serving.Leases;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
@@ -238,7 +237,7 @@ public final class HeartbeatVerticle extends VerticleBase {
             announce(Availability.WORKING);
             handed = Future.succeededFuture(true);
         }
-        handed.onComplete(done ->
-                stream.send(new LivenessFrame.Rested(availability, done.result())).onComplete(_ -> stream.end()));
+        handed.onComplete(done -> stream.send(new LivenessFrame.Rested(availability, done.result()))
+                .onComplete(_ -> stream.end()));
     }
 }

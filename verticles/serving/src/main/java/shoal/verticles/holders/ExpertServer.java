@@ -1,7 +1,5 @@
 package shoal.verticles.holders;
 
-import shoal.codec.wire.ExpertFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.nio.ByteBuffer;
@@ -21,9 +19,10 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertId;
-import shoal.core.holders.RangeProof;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ExpertFrame;
 import shoal.codec.wire.Frame;
+import shoal.core.holders.RangeProof;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
@@ -224,7 +223,8 @@ final class ExpertServer implements AutoCloseable {
         var sent = new ArrayList<Future<Void>>();
         for (int at = 0; at < bytes.limit(); at += ExpertFrame.ExpertData.MAX_BYTES) {
             sent.add(stream.send(new ExpertFrame.ExpertData(
-                    packed.fromMemory(), bytes.slice(at, Math.min(ExpertFrame.ExpertData.MAX_BYTES, bytes.limit() - at)))));
+                    packed.fromMemory(),
+                    bytes.slice(at, Math.min(ExpertFrame.ExpertData.MAX_BYTES, bytes.limit() - at)))));
         }
         return Future.join(sent).andThen(_ -> packed.bytes().release()).compose(_ -> stream.end());
     }

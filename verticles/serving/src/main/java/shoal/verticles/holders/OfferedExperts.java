@@ -1,7 +1,5 @@
 package shoal.verticles.holders;
 
-import shoal.codec.wire.ExpertFrame;
-
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
@@ -10,13 +8,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.model.ModelFile;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
-import shoal.core.holders.RangeProof;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.wire.ExpertFrame;
+import shoal.core.holders.RangeProof;
+import shoal.engine.model.ModelFile;
 import shoal.verticles.experts.HeldStage;
 import shoal.verticles.experts.HolderClient;
 import shoal.verticles.experts.HolderSource;
@@ -95,7 +94,9 @@ final class OfferedExperts {
     private static @Nullable ExpertRegistry registry(StoredFile file) throws IOException {
         try (ModelFile model = ModelFile.openSparse(file.path(), file::holds)) {
             ExpertRegistry registry = ExpertRegistry.of(model.header());
-            return registry.count() > Byte.SIZE * ExpertFrame.ExpertsHeld.MAX_BITS_BYTES ? ExpertRegistry.NONE : registry;
+            return registry.count() > Byte.SIZE * ExpertFrame.ExpertsHeld.MAX_BITS_BYTES
+                    ? ExpertRegistry.NONE
+                    : registry;
         } catch (MalformedException noHeaderYet) {
             return null;
         }

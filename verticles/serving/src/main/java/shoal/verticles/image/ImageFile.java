@@ -1,11 +1,11 @@
 package shoal.verticles.image;
 
 import java.io.IOException;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.MalformedException;
 import shoal.engine.vision.Picture;
 import shoal.engine.vision.Pixels;
 import shoal.engine.vision.ProjectorConfig;
-import shoal.codec.base.Hash256;
-import shoal.codec.base.MalformedException;
 
 /**
  * An image file whose size is checked but which is not decoded yet. Its format is told by its content. Every failure is a

@@ -8,12 +8,12 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.TensorSource;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.gguf.TensorPlaces;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.TensorSource;
 import shoal.verticles.bus.StageMessage;
 
 /**

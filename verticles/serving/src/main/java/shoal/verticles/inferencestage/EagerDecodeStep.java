@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.SessionToken;
-
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -12,13 +10,14 @@ import java.util.function.IntFunction;
 import java.util.function.LongFunction;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.generate.Snapshots;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.SessionToken;
+import shoal.codec.wire.Slice;
+import shoal.engine.generate.Snapshots;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Stage;
-import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.Slice;
 
 /**
  * The next decode step of a stage that has the whole model, begun before the coordinator asks for it. Such a stage has chosen the next

@@ -1,18 +1,17 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.EmbeddingFrame;
-
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import shoal.codec.base.Bounds;
+import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.EmbeddingFrame;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.TextBatchHead;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Stage;
 import shoal.engine.model.TextBatches;
-import shoal.codec.base.Bounds;
-import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.TextBatchHead;
 
 /** Computes {@link EmbeddingFrame.Embed} batches for one stage of a pipeline. On the computing thread alone. */
 final class EmbeddingBatchRunner implements AutoCloseable {

@@ -1,13 +1,11 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.ExpertFrame;
-
 import io.vertx.core.Context;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.command.Command;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.ExpertFrame;
 import shoal.codec.wire.Frame;
 import shoal.verticles.peer.FrameStream;
 

@@ -1,12 +1,11 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.KvCacheFrame;
-
 import java.nio.ByteBuffer;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PooledBuffer;

@@ -1,13 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.ExpertFrame;
-
-import shoal.codec.wire.KvCacheFrame;
-
-import shoal.codec.wire.EmbeddingFrame;
-
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -31,8 +23,6 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.CacheLostException;
 import shoal.bridge.kernel.StageLostException;
-import shoal.engine.model.ContextExceededException;
-import shoal.engine.model.Stage;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
@@ -42,17 +32,23 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.gguf.GgmlType;
-import shoal.core.serving.Terms;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.EmbeddingFrame;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ExpertFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FromStage;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Slice;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TextBatchHead;
 import shoal.codec.wire.ToStage;
 import shoal.codec.wire.Urgency;
+import shoal.core.serving.Terms;
+import shoal.engine.model.ContextExceededException;
+import shoal.engine.model.Stage;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.LifecycleMessage;
@@ -630,10 +626,12 @@ public final class InferenceStageVerticle extends VerticleBase {
                         head.epoch(),
                         head.stage());
             }
-            case BatchFrame.OpenSequence open -> isFrom(sender, Sender.EITHER, open.pipeline(), open.epoch(), open.stage());
+            case BatchFrame.OpenSequence open ->
+                isFrom(sender, Sender.EITHER, open.pipeline(), open.epoch(), open.stage());
             case BatchFrame.SequenceTokens told ->
                 isFrom(sender, Sender.EITHER, told.pipeline(), told.epoch(), told.stage());
-            case EmbeddingFrame.PictureRows rows -> isFrom(sender, Sender.COORDINATOR, rows.pipeline(), rows.epoch(), 0);
+            case EmbeddingFrame.PictureRows rows ->
+                isFrom(sender, Sender.COORDINATOR, rows.pipeline(), rows.epoch(), 0);
             case ExpertFrame.ExpertWish wish ->
                 isFrom(sender, Sender.COORDINATOR, wish.pipeline(), wish.epoch(), wish.stage());
             case BatchFrame.Barrier barrier ->
@@ -706,7 +704,8 @@ public final class InferenceStageVerticle extends VerticleBase {
                 });
             case EmbeddingFrame.Embed texts -> embed(texts, done);
             case BatchFrame.Release release -> release(release, sender);
-            case KvCacheFrame.KeyValues _, KvCacheFrame.SnapshotPart _ -> done.run(); // The stream's KvBackupReceiver takes them.
+            case KvCacheFrame.KeyValues _, KvCacheFrame.SnapshotPart _ ->
+                done.run(); // The stream's KvBackupReceiver takes them.
             case BatchFrame.ExportSpans wish -> {
                 done.run();
                 spans.export(wish, sender);
@@ -914,7 +913,8 @@ public final class InferenceStageVerticle extends VerticleBase {
                         KvCacheFrame.KeyValues _,
                         KvCacheFrame.SnapshotPart _,
                         BatchFrame.Release _,
-                        BatchFrame.ExportSpans _ -> throw new IllegalStateException("no stage hands on " + result.type());
+                        BatchFrame.ExportSpans _ ->
+                    throw new IllegalStateException("no stage hands on " + result.type());
             }
         }
     }

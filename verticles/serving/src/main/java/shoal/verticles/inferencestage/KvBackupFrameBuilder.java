@@ -1,9 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.KvCacheFrame;
-
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -16,12 +12,14 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.model.Stage;
 import shoal.codec.command.Command;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.core.failover.StageLedger;
 import shoal.core.prefix.KvBackupQueue;
 import shoal.core.prefix.KvMessage;
-import shoal.codec.wire.Frame;
+import shoal.engine.model.Stage;
 
 /** Makes the frames of a stage's KV backups, as its {@link KvBackupQueue} decides. On the computing thread alone. */
 final class KvBackupFrameBuilder {

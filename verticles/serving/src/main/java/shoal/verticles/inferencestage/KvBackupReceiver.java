@@ -1,22 +1,21 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.KvCacheFrame;
-
 import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.model.Stage;
 import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.core.prefix.KvBackupSource;
-import shoal.core.prefix.KvMessage;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.KvCacheFrame;
+import shoal.core.prefix.KvBackupSource;
+import shoal.core.prefix.KvMessage;
+import shoal.engine.model.Stage;
 import shoal.verticles.peer.FrameStream;
 
 /** A spare's end of one stream of KV backups. On that stream's context. */

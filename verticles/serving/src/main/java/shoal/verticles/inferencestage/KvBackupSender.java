@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.vertx.core.Vertx;
 import java.util.Objects;
 import java.util.Queue;
@@ -11,8 +9,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.command.Command;
-import shoal.core.prefix.KvMessage;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.StreamKind;
+import shoal.core.prefix.KvMessage;
 import shoal.verticles.peer.PeerNetwork;
 
 /**

@@ -1,9 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.KvCacheFrame;
-
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
@@ -23,18 +19,20 @@ import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.model.Stage;
-import shoal.engine.prefix.KvPageCopyEndpoints;
-import shoal.engine.prefix.SpareKvBackups;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.core.prefix.KvBackupIndex;
 import shoal.core.prefix.KvBackupIndex.Key;
 import shoal.core.prefix.KvBackupSource;
 import shoal.core.prefix.KvMessage;
 import shoal.core.prefix.PageHashes;
+import shoal.engine.model.Stage;
+import shoal.engine.prefix.KvPageCopyEndpoints;
+import shoal.engine.prefix.SpareKvBackups;
 
 /**
  * The memory of a spare's KV backups: whole pages, which a {@link KvBackupIndex} accounts for, and one snapshot of each sequence if the

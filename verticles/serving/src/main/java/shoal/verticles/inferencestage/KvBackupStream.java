@@ -1,18 +1,16 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.KvCacheFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.core.prefix.KvMessage;
 import shoal.core.swarm.PacedFrames;
-import shoal.codec.wire.Frame;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;

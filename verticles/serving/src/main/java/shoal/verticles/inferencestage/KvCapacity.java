@@ -1,8 +1,8 @@
 package shoal.verticles.inferencestage;
 
 import shoal.bridge.kernel.CacheShape;
-import shoal.engine.model.StageMemory;
 import shoal.core.scheduling.SnapshotPlan;
+import shoal.engine.model.StageMemory;
 
 /**
  * The memory for KV pages that a stage offers to its coordinator.

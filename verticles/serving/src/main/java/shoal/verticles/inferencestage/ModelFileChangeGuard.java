@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.function.Supplier;
-import shoal.engine.model.Stage;
 import shoal.codec.base.Hash256;
+import shoal.engine.model.Stage;
 
 /**
  * Keeps stages from computing with a file that its user has written over. They would give wrong answers, and end the process where the

@@ -1,24 +1,21 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.DraftedTokens;
-
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.SessionToken;
-
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntUnaryOperator;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.DraftedTokens;
+import shoal.codec.wire.SessionToken;
+import shoal.codec.wire.Slice;
+import shoal.core.scheduling.Scheduler;
 import shoal.engine.generate.MtpDrafter;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Stage;
 import shoal.engine.sampling.Sampler;
-import shoal.core.scheduling.Scheduler;
-import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.Slice;
 
 /** Runs a last stage's draft block, the layer for multi-token prediction (MTP), for all of its sequences. On the computing thread alone. */
 final class MtpDrafting {

@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.base.ContextLengths;
-
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -11,18 +9,19 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Kernels;
-import shoal.engine.model.Stage;
-import shoal.engine.model.StageMemory;
-import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
 import shoal.codec.base.ByteSize;
+import shoal.codec.base.ContextLengths;
 import shoal.codec.base.LayerRange;
 import shoal.codec.command.CommandException;
 import shoal.codec.expert.ExpertRegistry;
-import shoal.core.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
-import shoal.core.placement.MemoryAccount;
 import shoal.codec.wire.ErrorCode;
+import shoal.core.expert.ExpertSlots;
+import shoal.core.placement.MemoryAccount;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageMemory;
+import shoal.engine.model.StageSettings;
 import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.experts.NodeExperts;

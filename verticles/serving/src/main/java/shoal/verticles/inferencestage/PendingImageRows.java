@@ -1,15 +1,14 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.EmbeddingFrame;
-
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteOrder;
 import java.nio.FloatBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import shoal.engine.model.Batch;
 import shoal.codec.base.Bounds;
 import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.EmbeddingFrame;
+import shoal.engine.model.Batch;
 
 /** The image rows that came for the first stage's next micro-batch. On the computing thread alone. */
 final class PendingImageRows {

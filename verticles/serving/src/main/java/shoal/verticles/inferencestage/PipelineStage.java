@@ -1,13 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.DraftedTokens;
-
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.SessionToken;
-
-import shoal.codec.wire.EmbeddingFrame;
-
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -24,23 +16,27 @@ import java.util.function.IntUnaryOperator;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.expert.ExpertCache;
-import shoal.engine.generate.Snapshots;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.model.Batch;
-import shoal.engine.model.Stage;
-import shoal.codec.text.Tokenizer;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Epoch;
 import shoal.codec.command.Command;
-import shoal.core.failover.ReplayLog;
-import shoal.core.failover.StageLedger;
+import shoal.codec.text.Tokenizer;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.DraftedTokens;
+import shoal.codec.wire.EmbeddingFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.SessionToken;
 import shoal.codec.wire.Slice;
+import shoal.core.failover.ReplayLog;
+import shoal.core.failover.StageLedger;
+import shoal.engine.expert.ExpertCache;
+import shoal.engine.generate.Snapshots;
+import shoal.engine.model.Batch;
+import shoal.engine.model.Stage;
 
 /**
  * One stage of one pipeline, and all that it holds of sequences: keys and values, how to sample, and what it has sent. Owns the

@@ -1,25 +1,23 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.SessionToken;
-
-import shoal.codec.wire.BatchFrame;
-
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.Threads;
 import shoal.bridge.kernel.TopLogits;
+import shoal.codec.base.Bounds;
+import shoal.codec.text.Tokenizer;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SessionToken;
+import shoal.codec.wire.Slice;
+import shoal.codec.wire.TokenLogprob;
+import shoal.core.audit.Choosing;
 import shoal.engine.sampling.SampledToken;
 import shoal.engine.sampling.Sampler;
 import shoal.engine.sampling.TokenHistory;
-import shoal.codec.text.Tokenizer;
-import shoal.core.audit.Choosing;
-import shoal.codec.base.Bounds;
-import shoal.codec.wire.Sampling;
-import shoal.codec.wire.SamplingState;
-import shoal.codec.wire.Slice;
-import shoal.codec.wire.TokenLogprob;
 
 /**
  * Samples one sequence's tokens on its last stage: it has the tokens before, where sampling looks back at them, and the state that

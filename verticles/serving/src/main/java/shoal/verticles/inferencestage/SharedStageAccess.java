@@ -8,11 +8,11 @@ import java.util.concurrent.FutureTask;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.codec.command.CommandException;
 import shoal.engine.model.Stage;
 import shoal.engine.prefix.SharedStage;
 import shoal.engine.prefix.StageSessions;
 import shoal.engine.prefix.WholeModel;
-import shoal.codec.command.CommandException;
 import shoal.verticles.bus.StageMessage;
 
 /** Lets other verticles use this node's stages between micro-batches. */

@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.BatchFrame;
-
 import io.vertx.core.Future;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -12,18 +10,19 @@ import java.util.WeakHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.DryRun;
-import shoal.engine.model.Stage;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
+import shoal.engine.model.Stage;
 import shoal.verticles.peer.PeerNetwork;
 
 /**
@@ -158,8 +157,8 @@ final class SpareWarmUp {
                 false,
                 false);
         if (position == 0 && stage.isLast()) {
-            runs.open(
-                    new BatchFrame.OpenSequence(PIPELINE, Epoch.FIRST, 0, SESSION, 1, SamplingState.START, Sampling.GREEDY));
+            runs.open(new BatchFrame.OpenSequence(
+                    PIPELINE, Epoch.FIRST, 0, SESSION, 1, SamplingState.START, Sampling.GREEDY));
         }
         var head =
                 new BatchHead(PIPELINE, Epoch.FIRST, number, 0, 1, List.of(new Slice(SESSION, position, count, true)));

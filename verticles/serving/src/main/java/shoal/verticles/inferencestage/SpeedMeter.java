@@ -6,8 +6,8 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.host.GroupLeader;
-import shoal.engine.model.Stage;
 import shoal.codec.command.Result;
+import shoal.engine.model.Stage;
 import shoal.verticles.inferencestage.StageRegistry.Open;
 
 /** Measures how fast a node's open stages compute, by trial tokens and by real ones. */

@@ -11,13 +11,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import shoal.bridge.cpu.Throttle;
 import shoal.bridge.kernel.device.KernelCache;
+import shoal.codec.gguf.GgmlType;
+import shoal.codec.gguf.LayerWeights;
+import shoal.engine.arch.Architectures;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomLayers;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.gguf.GgmlType;
-import shoal.codec.gguf.LayerWeights;
 
 /** Measures a machine's speed for a type of weights on random layers, so that it needs no model. For the computing thread. */
 public final class SpeedProbe {

@@ -1,9 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.SessionToken;
-
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.WeakReference;
 import java.nio.ByteBuffer;
@@ -14,23 +10,25 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.model.Batch;
-import shoal.engine.model.Stage;
-import shoal.engine.model.StageHelpers;
+import shoal.codec.base.Hash256;
+import shoal.codec.command.Command;
+import shoal.codec.command.CommandException;
+import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.SessionToken;
+import shoal.codec.wire.Slice;
 import shoal.core.audit.AuditMessage;
 import shoal.core.audit.Claim;
 import shoal.core.audit.HashChain;
 import shoal.core.audit.HelpedPositions;
 import shoal.core.audit.StageSetup;
 import shoal.core.audit.Transcript;
-import shoal.codec.base.Hash256;
-import shoal.codec.command.Command;
-import shoal.codec.command.CommandException;
 import shoal.core.failover.ReplayLog;
-import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.Slice;
+import shoal.engine.model.Batch;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageHelpers;
 
 /**
  * Keeps a {@link Transcript} of each sequence of one stage, once a coordinator has asked for it. A transcript must never say anything

@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.ExpertFrame;
-
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -14,18 +12,19 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.expert.ExpertCache;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.LateExperts;
 import shoal.bridge.kernel.MissingExpertException;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.model.Batch;
-import shoal.engine.model.Stage;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertUse;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ExpertFrame;
 import shoal.codec.wire.Slice;
+import shoal.engine.expert.ExpertCache;
+import shoal.engine.model.Batch;
+import shoal.engine.model.Stage;
 
 /**
  * Schedules sequences in a stage with paged experts: it sets aside one whose experts are slow to come, so that the others go on, and

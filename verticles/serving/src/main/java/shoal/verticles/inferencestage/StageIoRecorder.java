@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.BatchFrame;
-
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.LinkedHashMap;
@@ -12,6 +10,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 

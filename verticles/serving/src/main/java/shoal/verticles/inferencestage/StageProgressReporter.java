@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.BatchFrame;
-
 import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.HashSet;
@@ -9,6 +7,7 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import shoal.codec.command.Command;
+import shoal.codec.wire.BatchFrame;
 import shoal.verticles.peer.FrameStream;
 
 /**

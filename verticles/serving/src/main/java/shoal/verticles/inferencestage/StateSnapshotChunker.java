@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.KvCacheFrame;
-
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
@@ -9,6 +7,7 @@ import java.util.function.LongToIntFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.command.Command;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.core.scheduling.SnapshotPlan;
 
 /**

@@ -1,7 +1,5 @@
 package shoal.verticles.models;
 
-import shoal.codec.wire.FileEntry;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -9,16 +7,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.convert.AdapterConverter;
-import shoal.engine.generate.HeaderCheck;
-import shoal.engine.model.ModelFile;
 import shoal.codec.base.MalformedException;
 import shoal.codec.command.CommandException;
 import shoal.codec.gguf.Overlay;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Overlays;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Overlays;
+import shoal.engine.convert.AdapterConverter;
+import shoal.engine.generate.HeaderCheck;
+import shoal.engine.model.ModelFile;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.ModelChangeRequest;
 import shoal.verticles.bus.TransferMessage;
@@ -104,8 +103,7 @@ record AdapterImport(ModelsContext host, String name, ModelFiles original, Model
         }
     }
 
-    private @Nullable FileEntry serve(@Nullable Path file, @Nullable FileEntry otherwise)
-            throws IOException {
+    private @Nullable FileEntry serve(@Nullable Path file, @Nullable FileEntry otherwise) throws IOException {
         return file == null ? otherwise : host.disk().serve(name, String.valueOf(file.getFileName()), List.of(file));
     }
 }

@@ -1,7 +1,5 @@
 package shoal.verticles.models;
 
-import shoal.codec.wire.FileEntry;
-
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -23,9 +21,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.engine.vision.ProjectorNames;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.ModelName;
+import shoal.codec.wire.FileEntry;
 import shoal.core.models.DiskKeeper;
 import shoal.core.models.DiskKeeper.Chore;
 import shoal.core.models.DiskKeeper.Effect;
@@ -35,6 +33,7 @@ import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
 import shoal.core.models.SwarmModel;
+import shoal.engine.vision.ProjectorNames;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.StageMessage;
 import shoal.verticles.driver.StateMachineDriver;

@@ -1,7 +1,5 @@
 package shoal.verticles.models;
 
-import shoal.codec.wire.MembershipFrame;
-
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.io.IOException;
@@ -25,19 +23,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.StreamKind;
+import shoal.core.lifecycle.ClusterState;
+import shoal.core.lifecycle.LifecycleInput;
 import shoal.core.member.ControlPlane;
 import shoal.core.member.Member;
 import shoal.core.models.DiskMessage;
 import shoal.core.models.DiskReport;
+import shoal.core.models.DiskSurvey;
 import shoal.core.models.MemberDisk;
 import shoal.core.models.ModelList;
-import shoal.core.models.DiskSurvey;
-import shoal.core.lifecycle.LifecycleInput;
-import shoal.core.lifecycle.ClusterState;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.Right;
-import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.GossipTargets;
@@ -309,7 +308,8 @@ final class DiskReportCollector {
     }
 
     /** The report is made first, so that a pull that it lacks is in the list. */
-    private MembershipFrame.Models news(PeerConnection peer, DiskMessage.@Nullable Attachment attachment) throws Exception {
+    private MembershipFrame.Models news(PeerConnection peer, DiskMessage.@Nullable Attachment attachment)
+            throws Exception {
         byte[] disk = lookAtOwn().with(attachment).toBytes();
         return new MembershipFrame.Models(book.models().digestFor(peer), ByteBuffer.wrap(disk));
     }

@@ -1,19 +1,18 @@
 package shoal.verticles.models;
 
-import shoal.codec.wire.FileEntry;
-
 import java.io.IOException;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.FileEntry;
 import shoal.core.models.CopyPlan;
 import shoal.core.models.DiskReport;
+import shoal.core.models.DiskSurvey;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
-import shoal.core.models.DiskSurvey;
 import shoal.verticles.membership.ModelListRecord;
 
 /**
@@ -62,7 +61,8 @@ public final class DisplacedModels {
     }
 
     /** Call it before these weights get the name. It blocks. @param survey is asked only if it decides */
-    static void keep(ModelsContext host, String name, Hash256 weights, Supplier<DiskSurvey> survey, Consumer<String> notes)
+    static void keep(
+            ModelsContext host, String name, Hash256 weights, Supplier<DiskSurvey> survey, Consumer<String> notes)
             throws IOException {
         ModelListRecord book = host.book().models();
         if (book.list().find(name).orElse(null) instanceof ModelEntry old

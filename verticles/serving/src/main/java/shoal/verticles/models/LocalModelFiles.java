@@ -1,7 +1,5 @@
 package shoal.verticles.models;
 
-import shoal.codec.wire.FileEntry;
-
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -28,13 +26,14 @@ import shoal.codec.base.NodeId;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.ModelPreset;
 import shoal.core.models.DiskKeeper;
 import shoal.core.models.DiskReport;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFacts;
 import shoal.core.models.ModelFiles;
 import shoal.core.swarm.Bitfield;
-import shoal.codec.wire.ModelPreset;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
@@ -265,8 +264,7 @@ final class LocalModelFiles {
                 : Optional.empty();
     }
 
-    private FileEntry adopt(
-            String name, String file, List<Path> places, List<Path> parts, Consumer<Progress> progress)
+    private FileEntry adopt(String name, String file, List<Path> places, List<Path> parts, Consumer<Progress> progress)
             throws IOException {
         var hashed = new ArrayList<Metainfo>();
         var paths = new ArrayList<String>();

@@ -1,7 +1,5 @@
 package shoal.verticles.models;
 
-import shoal.codec.wire.FileEntry;
-
 import io.vertx.core.Context;
 import java.io.IOException;
 import java.util.List;
@@ -13,11 +11,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Right;
 import shoal.core.models.MirrorController;
 import shoal.core.models.MirrorController.Effect;
 import shoal.core.models.MirrorController.Input;
 import shoal.core.models.ModelFiles;
-import shoal.codec.wire.Right;
 import shoal.verticles.driver.StateMachineDriver;
 
 /** Drives the {@link MirrorController}. Its looks and deletions run on threads that end with their work. Any thread may call it. */

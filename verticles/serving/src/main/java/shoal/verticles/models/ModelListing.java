@@ -6,10 +6,10 @@ import java.util.List;
 import java.util.Locale;
 import shoal.codec.base.ModelName;
 import shoal.core.models.DiskReport;
+import shoal.core.models.DiskSurvey;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
-import shoal.core.models.DiskSurvey;
 import shoal.core.models.SwarmModel;
 import shoal.verticles.membership.ModelListRecord;
 import tools.jackson.databind.json.JsonMapper;
@@ -70,7 +70,8 @@ final class ModelListing {
         return json.toString();
     }
 
-    private static ObjectNode row(String name, String file, String source, Instant modified, DiskSurvey.Standing standing) {
+    private static ObjectNode row(
+            String name, String file, String source, Instant modified, DiskSurvey.Standing standing) {
         ObjectNode row = JsonMapper.shared()
                 .createObjectNode()
                 .put("name", name)

@@ -1,7 +1,5 @@
 package shoal.verticles.models;
 
-import shoal.codec.wire.FileEntry;
-
 import io.vertx.core.Future;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -17,10 +15,11 @@ import org.slf4j.event.Level;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Right;
 import shoal.core.models.DiskReport;
 import shoal.core.models.ModelFiles;
 import shoal.core.swarm.Bitfield;
-import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.hub.RemoteGgufReader;

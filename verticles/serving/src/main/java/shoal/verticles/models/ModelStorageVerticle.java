@@ -1,7 +1,5 @@
 package shoal.verticles.models;
 
-import shoal.codec.wire.MembershipFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -16,15 +14,16 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
+import shoal.codec.wire.MembershipFrame;
+import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
 import shoal.core.models.Delivery;
 import shoal.core.models.DiskIntent;
 import shoal.core.models.DiskKeeper;
 import shoal.core.models.DiskMessage;
+import shoal.core.models.DiskSurvey;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
-import shoal.core.models.DiskSurvey;
-import shoal.codec.wire.Role;
-import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;

@@ -1,7 +1,5 @@
 package shoal.verticles.models;
 
-import shoal.codec.wire.FileEntry;
-
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -16,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.wire.FileEntry;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;

@@ -6,14 +6,14 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.generate.PromptSource;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.model.Stage;
-import shoal.engine.prefix.DamagedPrefixException;
-import shoal.engine.prefix.SharedStage;
 import shoal.core.prefix.PageHashes;
 import shoal.core.prefix.PrefixChoice;
 import shoal.core.prefix.StateKind;
+import shoal.engine.generate.PromptSource;
+import shoal.engine.model.Stage;
+import shoal.engine.prefix.DamagedPrefixException;
+import shoal.engine.prefix.SharedStage;
 
 /** Gives a model in this process the longest prefix of each prompt that is on disk. */
 public final class DiskPrefixSource implements PromptSource {

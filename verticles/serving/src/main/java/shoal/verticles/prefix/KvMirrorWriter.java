@@ -12,9 +12,6 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
-import shoal.engine.prefix.KvPageCopyEndpoints;
-import shoal.engine.prefix.PrefixStates;
-import shoal.engine.prefix.SpareKvBackups;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.core.prefix.KvBackupIndex;
@@ -24,6 +21,9 @@ import shoal.core.prefix.PageHashes;
 import shoal.core.prefix.PrefixHeader;
 import shoal.core.prefix.PrefixMessage;
 import shoal.core.prefix.StateKind;
+import shoal.engine.prefix.KvPageCopyEndpoints;
+import shoal.engine.prefix.PrefixStates;
+import shoal.engine.prefix.SpareKvBackups;
 
 /** Writes a spare's mirrors from its KV backups, as their pages arrive. One event loop, and one worker for the files. */
 final class KvMirrorWriter {

@@ -1,7 +1,5 @@
 package shoal.verticles.prefix;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.WorkerExecutor;
@@ -18,16 +16,17 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
-import shoal.engine.model.Stage;
-import shoal.engine.prefix.KvPageBuffer;
-import shoal.engine.prefix.StageSessions;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.StreamKind;
 import shoal.core.prefix.KvMessage;
 import shoal.core.prefix.PageMessage;
-import shoal.codec.wire.StreamKind;
+import shoal.engine.model.Stage;
+import shoal.engine.prefix.KvPageBuffer;
+import shoal.engine.prefix.StageSessions;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;
 
@@ -271,7 +270,10 @@ final class KvPageTransferHandler {
                         fill(missing, MemorySegment.ofBuffer(((PageMessage.Bytes) PageMessage.of(frame)).next()));
                         advanced.run();
                     } catch (RuntimeException wrong) {
-                        whole.tryFail(frame instanceof ConnectionFrame.Refused refusal ? refusal.message() : wrong.getMessage());
+                        whole.tryFail(
+                                frame instanceof ConnectionFrame.Refused refusal
+                                        ? refusal.message()
+                                        : wrong.getMessage());
                     }
                 });
         return whole.future();

@@ -7,14 +7,14 @@ import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.KeyValuePages;
-import shoal.engine.prefix.KvPageCopyEndpoints;
-import shoal.engine.prefix.SpareKvBackups;
 import shoal.codec.base.LayerRange;
 import shoal.core.prefix.KvBackupIndex;
 import shoal.core.prefix.KvMessage;
 import shoal.core.prefix.KvTransferPlanner;
 import shoal.core.prefix.PageMessage;
 import shoal.core.prefix.StateKind;
+import shoal.engine.prefix.KvPageCopyEndpoints;
+import shoal.engine.prefix.SpareKvBackups;
 
 /** Finds a seed's pages in this node's KV backups and on its disk. Blocking. */
 record LocalKvLookup(KvMessage.Seed seed, StateKind kind, SpareKvBackups backups, PrefixStore files)

@@ -12,20 +12,20 @@ import java.util.function.Consumer;
 import java.util.function.DoubleFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.generate.PromptSource;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.model.Stage;
-import shoal.engine.prefix.RemotePrefiller;
-import shoal.engine.prefix.PrefillReceiver;
-import shoal.engine.prefix.PrefixStates;
 import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
 import shoal.core.prefix.PrefillChoice;
 import shoal.core.prefix.PrefillMessage;
 import shoal.core.prefix.StateKind;
+import shoal.engine.generate.PromptSource;
+import shoal.engine.model.Stage;
+import shoal.engine.prefix.PrefillReceiver;
+import shoal.engine.prefix.PrefixStates;
+import shoal.engine.prefix.RemotePrefiller;
 import shoal.verticles.peer.PeerConnection;
 
 /** Has another machine prefill a prompt, if that is measured to be faster. Whatever goes wrong, the prompt is prefilled here instead. */

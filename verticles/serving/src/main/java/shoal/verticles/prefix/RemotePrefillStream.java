@@ -1,7 +1,5 @@
 package shoal.verticles.prefix;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.vertx.core.Future;
 import java.io.IOException;
 import java.util.concurrent.BlockingQueue;
@@ -11,10 +9,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import shoal.codec.base.Bounds;
-import shoal.core.prefix.PrefillMessage;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
+import shoal.core.prefix.PrefillMessage;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 

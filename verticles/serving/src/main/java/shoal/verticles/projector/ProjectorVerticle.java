@@ -1,11 +1,5 @@
 package shoal.verticles.projector;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.EmbeddingFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.WorkerExecutor;
@@ -21,12 +15,15 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.EncoderDevice;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.EmbeddingFrame;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.StreamKind;
 import shoal.engine.model.ModelFile;
 import shoal.engine.vision.Pixels;
 import shoal.engine.vision.Projector;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
@@ -98,7 +95,8 @@ public final class ProjectorVerticle extends VerticleBase {
         var running = new AtomicReference<@Nullable Projector>();
         long timer = vertx.setPeriodic(PROGRESS_MILLIS, _ -> {
             if (running.get() instanceof Projector projector) {
-                stream.send(new ConnectionFrame.Refused(ErrorCode.WAITING, String.valueOf((int) (100 * projector.progress()))));
+                stream.send(new ConnectionFrame.Refused(
+                        ErrorCode.WAITING, String.valueOf((int) (100 * projector.progress()))));
             }
         });
         bring(image.projector())
@@ -120,9 +118,10 @@ public final class ProjectorVerticle extends VerticleBase {
             return AuxiliaryFileFetch.whole(bus, file);
         }
         return vertx.executeBlocking(() -> {
-            store.adoption().scan(
-                    store.shardsDirectory(),
-                    (path, failure) -> LOG.warn("{} is passed over: {}", path, failure.getMessage()));
+            store.adoption()
+                    .scan(
+                            store.shardsDirectory(),
+                            (path, failure) -> LOG.warn("{} is passed over: {}", path, failure.getMessage()));
             return store.find(file.piecesRoot())
                     .filter(StoredFile::isWhole)
                     .map(StoredFile::path)
@@ -131,7 +130,8 @@ public final class ProjectorVerticle extends VerticleBase {
         });
     }
 
-    private float[] encode(Path path, EmbeddingFrame.EncodePicture image, Consumer<Projector> opened, BooleanSupplier cancelled)
+    private float[] encode(
+            Path path, EmbeddingFrame.EncodePicture image, Consumer<Projector> opened, BooleanSupplier cancelled)
             throws IOException {
         long begun = System.nanoTime();
         try (ModelFile file = ModelFile.open(path);

@@ -1,9 +1,5 @@
 package shoal.verticles.shardloader;
 
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -23,8 +19,6 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.Presence;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
@@ -33,15 +27,19 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
-import shoal.core.dht.DhtKeys;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerBytes;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorPlaces;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Overlays;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.StreamKind;
+import shoal.core.dht.DhtKeys;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.Presence;
 import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -420,9 +418,10 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     private @Nullable StoredFile onDisk(Command.LoadShard command, String name) throws IOException {
         Hash256 hash = command.infoHash();
-        store.adoption().scan(
-                store.shardsDirectory(),
-                (path, failure) -> LOG.warn("{} is passed over: {}", path, failure.getMessage()));
+        store.adoption()
+                .scan(
+                        store.shardsDirectory(),
+                        (path, failure) -> LOG.warn("{} is passed over: {}", path, failure.getMessage()));
         for (StoredFile file : store.list()) {
             boolean wanted = hash == null
                     ? file.metainfo().name().equals(name)

@@ -1,9 +1,5 @@
 package shoal.verticles.swarmstate;
 
-import shoal.codec.wire.DhtFrame;
-
-import shoal.codec.wire.MembershipFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -15,21 +11,23 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
-import shoal.core.models.Supply;
-import shoal.core.lifecycle.ClusterSummary;
-import shoal.core.lifecycle.Report;
-import shoal.core.lifecycle.RequestStatus;
-import shoal.core.lifecycle.ModelLifecycle;
-import shoal.core.lifecycle.LifecycleEffect;
-import shoal.core.lifecycle.LifecycleInput;
-import shoal.core.lifecycle.ClusterState;
+import shoal.codec.base.StateMachine;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.core.lifecycle.ClusterState;
+import shoal.core.lifecycle.ClusterSummary;
+import shoal.core.lifecycle.LifecycleEffect;
+import shoal.core.lifecycle.LifecycleInput;
+import shoal.core.lifecycle.ModelLifecycle;
+import shoal.core.lifecycle.Report;
+import shoal.core.lifecycle.RequestStatus;
+import shoal.core.models.Supply;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.engine.vision.Pixels;
 import shoal.codec.base.MalformedException;
+import shoal.engine.vision.Pixels;
 
 /** Several hundred files of all formats, which {@code images/variety.py} writes together with what Pillow reads from them. */
 @Timeout(600)

@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.SessionToken;
-
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -15,26 +13,27 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.engine.generate.GenerationRequest;
-import shoal.engine.generate.LocalGenerator;
-import shoal.engine.generate.Snapshots;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.model.Batch;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.Stage;
-import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SessionToken;
 import shoal.codec.wire.Slice;
+import shoal.engine.arch.Architectures;
+import shoal.engine.generate.GenerationRequest;
+import shoal.engine.generate.LocalGenerator;
+import shoal.engine.generate.Snapshots;
+import shoal.engine.model.Batch;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageSettings;
 import shoal.verticles.TinyModels;
 
 /** A stage with the whole model begins steps that nobody has asked for yet. Whatever comes instead, no answer changes. */

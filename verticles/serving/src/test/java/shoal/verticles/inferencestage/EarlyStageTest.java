@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.BatchFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
@@ -29,7 +27,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.engine.model.Stage;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
@@ -38,6 +35,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -48,6 +46,7 @@ import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 import shoal.codec.wire.StreamKind;
+import shoal.engine.model.Stage;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.StageMessage;
@@ -175,7 +174,8 @@ class EarlyStageTest {
     }
 
     private static BatchFrame.OpenSequence greedy(Epoch epoch) {
-        return new BatchFrame.OpenSequence(PIPELINE, epoch, 0, SESSION, PROMPT.size(), SamplingState.START, Sampling.GREEDY);
+        return new BatchFrame.OpenSequence(
+                PIPELINE, epoch, 0, SESSION, PROMPT.size(), SamplingState.START, Sampling.GREEDY);
     }
 
     private static int sampled(Frame frame) {

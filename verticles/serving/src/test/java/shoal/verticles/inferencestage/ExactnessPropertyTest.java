@@ -21,14 +21,14 @@ import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.TensorSource;
+import shoal.codec.base.LayerRange;
 import shoal.codec.text.Tokenizer;
 import shoal.codec.text.Tokenizers;
-import shoal.codec.base.LayerRange;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Sampling;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.TensorSource;
 import shoal.verticles.inferencestage.MixedSwarm.Machine;
 
 /** An answer that says that it is exact has the tokens of one process, whatever its machines differ in, and whoever takes over. */

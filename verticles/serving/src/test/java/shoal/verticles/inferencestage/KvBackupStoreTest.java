@@ -1,9 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.KvCacheFrame;
-
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
@@ -34,18 +30,20 @@ import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.model.Batch;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.Stage;
-import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.core.prefix.KvBackupIndex;
 import shoal.core.prefix.KvBackupSource;
 import shoal.core.prefix.KvMessage;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.Batch;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageSettings;
 import shoal.verticles.TinyModels;
 
 /** What a node that stands by keeps of another one's keys and values, and what it refuses. */
@@ -96,7 +94,8 @@ class KvBackupStoreTest {
     }
 
     private static KvCacheFrame.KeyValues frame(long session, int first, int positions, byte[] pages) {
-        return new KvCacheFrame.KeyValues(7, Hash256.ZERO, LAYERS, session, first, positions, "order", ByteBuffer.wrap(pages));
+        return new KvCacheFrame.KeyValues(
+                7, Hash256.ZERO, LAYERS, session, first, positions, "order", ByteBuffer.wrap(pages));
     }
 
     private static SequenceMemory take(
@@ -233,16 +232,17 @@ class KvBackupStoreTest {
             var state = new byte[(int) recurrent.memory().snapshotBytes()];
             new Random(1).nextBytes(state);
             int half = state.length / 2;
-            BiFunction<Integer, Integer, KvCacheFrame.SnapshotPart> part = (length, offset) -> new KvCacheFrame.SnapshotPart(
-                    7,
-                    Hash256.ZERO,
-                    layer,
-                    5,
-                    length,
-                    state.length,
-                    offset,
-                    "order",
-                    ByteBuffer.wrap(state, offset, half));
+            BiFunction<Integer, Integer, KvCacheFrame.SnapshotPart> part =
+                    (length, offset) -> new KvCacheFrame.SnapshotPart(
+                            7,
+                            Hash256.ZERO,
+                            layer,
+                            5,
+                            length,
+                            state.length,
+                            offset,
+                            "order",
+                            ByteBuffer.wrap(state, offset, half));
             for (int room = 1; room <= 2; room++) {
                 try (var shelf = new KvBackupStore((long) room * state.length)) {
                     shelf.put(recurrent, SENDER, part.apply(256, 0));

@@ -10,13 +10,13 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
-import shoal.engine.model.TensorSource;
-import shoal.engine.arch.Architectures;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.TensorSource;
 
 /** A Llama model with the two sets of RoPE factors of Phi 3, of which the context's length chooses one. */
 public final class LongRopeModel implements TensorSource {

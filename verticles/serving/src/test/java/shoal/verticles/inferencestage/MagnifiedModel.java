@@ -4,9 +4,9 @@ import static java.lang.foreign.ValueLayout.JAVA_SHORT_UNALIGNED;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import shoal.engine.model.TensorSource;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
+import shoal.engine.model.TensorSource;
 
 /** A Q8_0 Llama model whose residual stream is a million times larger, far beyond F16. Its norms cancel the factor. */
 record MagnifiedModel(TensorSource original) implements TensorSource {

@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.BatchFrame;
-
 import static java.lang.foreign.ValueLayout.JAVA_SHORT_UNALIGNED;
 
 import java.lang.foreign.Arena;
@@ -22,12 +20,6 @@ import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.SplitKernels;
 import shoal.bridge.kernel.StageProgram;
-import shoal.engine.model.Corrections;
-import shoal.engine.model.Stage;
-import shoal.engine.model.StageSettings;
-import shoal.engine.model.TensorSource;
-import shoal.engine.arch.Architectures;
-import shoal.codec.text.Tokenizer;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
@@ -36,11 +28,20 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
-import shoal.core.draft.Proposal;
 import shoal.codec.gguf.GgmlType;
+import shoal.codec.text.Tokenizer;
+import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.FromStage;
+import shoal.codec.wire.Progress;
+import shoal.codec.wire.Provenance;
+import shoal.codec.wire.Sampling;
+import shoal.core.draft.Proposal;
 import shoal.core.failover.Journal;
-import shoal.core.scheduling.Scheduler;
 import shoal.core.placement.PipelineRoute;
+import shoal.core.scheduling.Scheduler;
 import shoal.core.serving.Engine;
 import shoal.core.serving.EngineEffect;
 import shoal.core.serving.EngineInput;
@@ -48,14 +49,12 @@ import shoal.core.serving.EngineSettings;
 import shoal.core.serving.Pipeline;
 import shoal.core.serving.Request;
 import shoal.core.serving.RequestEvent;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.Corrections;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageSettings;
+import shoal.engine.model.TensorSource;
 import shoal.testkit.cluster.SimSurroundings;
-import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.ChosenToken;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.FromStage;
-import shoal.codec.wire.Progress;
-import shoal.codec.wire.Provenance;
-import shoal.codec.wire.Sampling;
 
 /** One answer by the real engine and real stages, on one thread, over machines that may differ in all that decides the bits. */
 final class MixedSwarm extends SimSurroundings implements AutoCloseable {

@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.SessionToken;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -22,12 +20,20 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
-import shoal.engine.generate.GenerationRequest;
-import shoal.engine.generate.LocalGenerator;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.MalformedException;
+import shoal.codec.text.Tokenizer;
+import shoal.codec.text.Tokenizers;
+import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SessionToken;
+import shoal.engine.arch.Architectures;
+import shoal.engine.generate.GenerationRequest;
+import shoal.engine.generate.LocalGenerator;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomModel;
 import shoal.engine.make.Recipe;
@@ -35,13 +41,6 @@ import shoal.engine.model.Batch;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.text.Tokenizer;
-import shoal.codec.text.Tokenizers;
-import shoal.codec.base.LayerRange;
-import shoal.codec.base.MalformedException;
-import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.Sampling;
 
 /** The scheduler over real layers in one thread: each of many generations says what it says alone, whoever takes over meanwhile. */
 class PipelineStageTest {

@@ -16,26 +16,26 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.kernel.KernelChoice;
+import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.kernel.Kernels;
+import shoal.codec.base.LayerRange;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.text.Tokenizers;
+import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.Sampling;
+import shoal.engine.arch.Architectures;
 import shoal.engine.expert.DiskExperts;
 import shoal.engine.expert.ExpertCache;
 import shoal.engine.expert.PagedModel;
 import shoal.engine.generate.GenerationRequest;
 import shoal.engine.generate.LocalGenerator;
-import shoal.bridge.kernel.KernelChoice;
-import shoal.bridge.kernel.KernelSettings;
-import shoal.bridge.kernel.Kernels;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomModel;
 import shoal.engine.make.Recipe;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.text.Tokenizers;
-import shoal.codec.base.LayerRange;
-import shoal.codec.expert.ExpertRegistry;
-import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.Sampling;
 
 /** The real scheduler and two real stages, whose experts come from a source that the test can hold up. */
 final class SlowExpertsTest {

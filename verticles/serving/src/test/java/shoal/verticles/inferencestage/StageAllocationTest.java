@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.BatchFrame;
-
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -17,12 +15,6 @@ import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.model.Batch;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.Stage;
-import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.text.Tokenizers;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
@@ -30,12 +22,19 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
+import shoal.codec.text.Tokenizers;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.Batch;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageSettings;
 
 /**
  * What the computing thread leaves to the collector with each token, over a thousand of them, beside what the kernels leave (views of

@@ -1,7 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.core.scheduling.SchedulerInput;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -20,30 +18,31 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.engine.generate.Recomputation;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.ReductionOrder;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.Stage;
-import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.engine.sampling.Sampler;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.command.CommandException;
 import shoal.codec.text.Tokenizers;
+import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.SamplingState;
 import shoal.core.audit.AuditMessage;
 import shoal.core.audit.Choosing;
 import shoal.core.audit.Claim;
 import shoal.core.audit.Contradiction;
 import shoal.core.audit.HashChain;
 import shoal.core.audit.StageSetup;
-import shoal.codec.base.Hash256;
-import shoal.codec.base.LayerRange;
-import shoal.codec.command.CommandException;
-import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.Sampling;
-import shoal.codec.wire.SamplingState;
+import shoal.core.scheduling.SchedulerInput;
+import shoal.engine.arch.Architectures;
+import shoal.engine.generate.Recomputation;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageSettings;
+import shoal.engine.sampling.Sampler;
 import shoal.verticles.TinyModels;
 
 /** A correct stage must never sign what an auditor would find false, whatever the scheduler has it do. */

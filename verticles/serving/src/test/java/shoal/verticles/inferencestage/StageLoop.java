@@ -1,13 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.core.scheduling.SchedulerRequest;
-
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.KvCacheFrame;
-
-import shoal.codec.wire.StopReason;
-
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -21,10 +13,6 @@ import java.util.Set;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.generate.PromptLookup;
-import shoal.engine.model.Stage;
-import shoal.engine.sampling.TokenHistory;
-import shoal.codec.text.Tokenizer;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
@@ -32,21 +20,29 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
-import shoal.core.scheduling.CopiedPages;
-import shoal.core.scheduling.Scheduler;
-import shoal.core.scheduling.SchedulerEffect;
-import shoal.core.scheduling.SchedulerInput;
-import shoal.core.scheduling.StageTraits;
-import shoal.core.prefix.KvMessage;
+import shoal.codec.text.Tokenizer;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.StopReason;
 import shoal.codec.wire.StreamKind;
+import shoal.core.prefix.KvMessage;
+import shoal.core.scheduling.CopiedPages;
+import shoal.core.scheduling.Scheduler;
+import shoal.core.scheduling.SchedulerEffect;
+import shoal.core.scheduling.SchedulerInput;
+import shoal.core.scheduling.SchedulerRequest;
+import shoal.core.scheduling.StageTraits;
+import shoal.engine.generate.PromptLookup;
+import shoal.engine.model.Stage;
+import shoal.engine.sampling.TokenHistory;
 
 /** Coordinator and stages, with a clock that goes on by a step a frame. */
 final class StageLoop implements AutoCloseable {
@@ -161,7 +157,8 @@ final class StageLoop implements AutoCloseable {
     }
 
     void takeOver(int... lost) {
-        inputs.removeIf(input -> input instanceof SchedulerInput.Done || input instanceof SchedulerInput.Failed); // under way
+        inputs.removeIf(
+                input -> input instanceof SchedulerInput.Done || input instanceof SchedulerInput.Failed); // under way
         inputs.add(new SchedulerInput.Lost("a machine is gone"));
         var copies = new HashMap<Integer, CopiedPages>();
         for (int stage : lost) {

@@ -1,15 +1,5 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.EmbeddingFrame;
-
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.ExpertFrame;
-
-import shoal.codec.wire.KvCacheFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -39,9 +29,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.model.Stage;
-import shoal.core.audit.AuditCodec;
-import shoal.core.audit.AuditMessage;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
@@ -51,10 +38,15 @@ import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.EmbeddingFrame;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ExpertFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameType;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
@@ -63,6 +55,9 @@ import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TextBatchHead;
+import shoal.core.audit.AuditCodec;
+import shoal.core.audit.AuditMessage;
+import shoal.engine.model.Stage;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.ProofMessage;
@@ -191,7 +186,8 @@ class StageNodeTest {
     }
 
     private static BatchFrame.OpenSequence open(int stage) {
-        return new BatchFrame.OpenSequence(PIPELINE, Epoch.FIRST, stage, SESSION, 1, SamplingState.START, Sampling.GREEDY);
+        return new BatchFrame.OpenSequence(
+                PIPELINE, Epoch.FIRST, stage, SESSION, 1, SamplingState.START, Sampling.GREEDY);
     }
 
     /** What the coordinator hears of these tokens. */
@@ -218,7 +214,10 @@ class StageNodeTest {
     @Test
     void workIsTakenOnlyFromTheCoordinatorAndTheStageBefore() throws Exception {
         List<Frame> ofStageBefore = List.of(
-                rows(), texts(1), open(1), new BatchFrame.SequenceTokens(PIPELINE, Epoch.FIRST, 1, SESSION, 0, List.of(1)));
+                rows(),
+                texts(1),
+                open(1),
+                new BatchFrame.SequenceTokens(PIPELINE, Epoch.FIRST, 1, SESSION, 0, List.of(1)));
         for (Frame frame : ofStageBefore) {
             assertEquals(
                     ErrorCode.NOT_ALLOWED,
@@ -248,7 +247,6 @@ class StageNodeTest {
         }
         assertInstanceOf(BatchFrame.TokensSampled.class, compute(0, 2, 5));
     }
-
 
     @Test
     void lateWorkOfAReplacedStageIsDroppedWithoutARefusal() throws Exception {

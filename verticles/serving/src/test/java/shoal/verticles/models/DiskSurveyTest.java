@@ -1,20 +1,19 @@
 package shoal.verticles.models;
 
-import shoal.codec.wire.FileEntry;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Right;
 import shoal.core.member.Member;
 import shoal.core.models.DiskReport;
+import shoal.core.models.DiskSurvey;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
-import shoal.core.models.DiskSurvey;
 import shoal.core.swarm.Bitfield;
-import shoal.codec.wire.Right;
 
 class DiskSurveyTest {
     private static final ModelFiles FILES = new ModelFiles(

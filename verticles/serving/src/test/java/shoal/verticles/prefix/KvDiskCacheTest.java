@@ -1,9 +1,5 @@
 package shoal.verticles.prefix;
 
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.MembershipFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -35,25 +31,18 @@ import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.engine.make.FileType;
-import shoal.engine.make.RandomModel;
-import shoal.engine.make.Recipe;
-import shoal.engine.model.Batch;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.Stage;
-import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.engine.prefix.PrefixStates;
-import shoal.engine.prefix.PrefixWriter;
-import shoal.engine.prefix.SharedStage;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.metainfo.Metainfo;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.MembershipFrame;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Right;
 import shoal.core.member.Charter;
 import shoal.core.member.Member;
 import shoal.core.member.Membership;
 import shoal.core.member.SwarmRecords;
-import shoal.codec.metainfo.BlockHasher;
-import shoal.codec.metainfo.Metainfo;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.prefix.PageHashes;
@@ -61,8 +50,17 @@ import shoal.core.prefix.PrefixChoice;
 import shoal.core.prefix.PrefixHeader;
 import shoal.core.prefix.PrefixMessage;
 import shoal.core.prefix.StateKind;
-import shoal.codec.wire.ModelPreset;
-import shoal.codec.wire.Right;
+import shoal.engine.arch.Architectures;
+import shoal.engine.make.FileType;
+import shoal.engine.make.RandomModel;
+import shoal.engine.make.Recipe;
+import shoal.engine.model.Batch;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageSettings;
+import shoal.engine.prefix.PrefixStates;
+import shoal.engine.prefix.PrefixWriter;
+import shoal.engine.prefix.SharedStage;
 import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.identity.Identity;
@@ -324,8 +322,11 @@ final class KvDiskCacheTest {
         assertEquals(folder(), models.begin(loan).path().getParent());
         assertEquals("rwx------", PosixFilePermissions.toString(Files.getPosixFilePermissions(folder())));
         for (int piece = 0; piece < loan.pieces().count(); piece++) {
-            models.pieces().write(
-                    loan.piecesRoot(), piece, ByteBuffer.allocate(loan.pieces().sizeOf(piece)));
+            models.pieces()
+                    .write(
+                            loan.piecesRoot(),
+                            piece,
+                            ByteBuffer.allocate(loan.pieces().sizeOf(piece)));
         }
         assertEquals(folder(), models.settle(loan.piecesRoot()).path().getParent());
         models.remove(loan.piecesRoot());

@@ -8,9 +8,9 @@ import java.util.Map;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.wire.Slice;
 import shoal.core.prefix.PageHashes;
 import shoal.core.prefix.PrefixMessage;
-import shoal.codec.wire.Slice;
 
 /** Counts what a run's KV caches have cost, and checks that files hold what their hashes say. */
 final class KvCounts {

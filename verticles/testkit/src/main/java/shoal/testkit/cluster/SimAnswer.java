@@ -1,9 +1,5 @@
 package shoal.testkit.cluster;
 
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.StopReason;
-
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -16,6 +12,13 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.PictureSpan;
+import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.JournalFrame;
+import shoal.codec.wire.Progress;
+import shoal.codec.wire.Provenance;
+import shoal.codec.wire.Sampling;
+import shoal.codec.wire.StopReason;
 import shoal.core.failover.Journal;
 import shoal.core.serving.AnswerOwner;
 import shoal.core.serving.AnswerOwner.Effect;
@@ -27,11 +30,6 @@ import shoal.core.serving.RequestEvent;
 import shoal.core.serving.RequestFeature;
 import shoal.core.serving.ResumePoints;
 import shoal.testkit.cluster.SimStreams.End;
-import shoal.codec.wire.ChosenToken;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Progress;
-import shoal.codec.wire.Provenance;
-import shoal.codec.wire.Sampling;
 
 /** One client's answer: the real {@link AnswerOwner} at the client's machine, its attempts at coordinators, and what the client checks. */
 final class SimAnswer {

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
+import shoal.codec.wire.Slice;
 import shoal.core.prefix.KvBackupIndex;
 import shoal.core.prefix.KvBackupQueue;
 import shoal.core.prefix.KvBackupSource;
@@ -19,7 +20,6 @@ import shoal.core.prefix.KvMessage;
 import shoal.core.prefix.PageHashes;
 import shoal.core.prefix.PageMessage;
 import shoal.testkit.cluster.SimStreams.End;
-import shoal.codec.wire.Slice;
 
 /** A node's KV backups: its stages send by the real {@link KvBackupQueue}, and as a spare it keeps them on the real {@link KvBackupIndex}. */
 final class SimBackups {

@@ -1,11 +1,5 @@
 package shoal.testkit.cluster;
 
-import shoal.core.scheduling.SchedulerEffect;
-
-import shoal.core.scheduling.SchedulerInput;
-
-import shoal.codec.wire.JournalFrame;
-
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -23,15 +17,20 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.JournalFrame;
 import shoal.core.draft.Proposal;
+import shoal.core.failover.LeaderElection;
 import shoal.core.member.ControlPlane;
 import shoal.core.placement.LayerWork;
-import shoal.core.placement.PlacementReconciler;
-import shoal.core.scheduling.Scheduler;
-import shoal.core.failover.LeaderElection;
+import shoal.core.placement.PipelineRoute;
 import shoal.core.placement.PlacementEffect;
 import shoal.core.placement.PlacementInput;
-import shoal.core.placement.PipelineRoute;
+import shoal.core.placement.PlacementReconciler;
+import shoal.core.scheduling.Scheduler;
+import shoal.core.scheduling.SchedulerEffect;
+import shoal.core.scheduling.SchedulerInput;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.CoordinatorEffect;
 import shoal.core.serving.CoordinatorInput;
@@ -44,8 +43,6 @@ import shoal.core.serving.Pipeline;
 import shoal.core.serving.Request;
 import shoal.core.serving.RequestEvent;
 import shoal.testkit.cluster.SimStreams.End;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 
 /** Drives the real {@link Coordinator} on a simulated machine, as the coordinator's verticle does on a real one. */
 final class SimCoordinator extends SimSurroundings {

@@ -1,7 +1,5 @@
 package shoal.testkit.cluster;
 
-import shoal.codec.base.ContextLengths;
-
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -9,6 +7,7 @@ import java.util.function.ToDoubleFunction;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import shoal.codec.base.ByteSize;
+import shoal.codec.base.ContextLengths;
 import shoal.codec.base.LayerRange;
 import shoal.core.placement.CutCosts;
 import shoal.core.placement.MemoryAccount;

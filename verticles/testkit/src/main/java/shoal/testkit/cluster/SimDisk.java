@@ -1,7 +1,5 @@
 package shoal.testkit.cluster;
 
-import shoal.codec.wire.FileEntry;
-
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -16,15 +14,16 @@ import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.ModelPreset;
 import shoal.core.models.DiskKeeper;
 import shoal.core.models.DiskReport;
+import shoal.core.models.DiskSurvey;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
 import shoal.core.models.Pulls;
-import shoal.core.models.DiskSurvey;
 import shoal.core.swarm.Bitfield;
-import shoal.codec.wire.ModelPreset;
 
 /** One machine's real {@link Pulls} and {@link DiskKeeper}. Its list and its disk's report travel with each exchange of reports. */
 final class SimDisk {

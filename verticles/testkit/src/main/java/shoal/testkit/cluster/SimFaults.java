@@ -1,7 +1,5 @@
 package shoal.testkit.cluster;
 
-import shoal.codec.base.ContextLengths;
-
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -9,6 +7,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.IntConsumer;
 import java.util.stream.Stream;
+import shoal.codec.base.ContextLengths;
 import shoal.core.failover.LeaderElection;
 import shoal.core.serving.CoordinatorInput;
 
@@ -127,8 +126,8 @@ final class SimFaults {
                                 () -> cluster.models()
                                         .forEach(model -> model.at(
                                                 host,
-                                                woken -> woken.feed(
-                                                        new CoordinatorInput.Election(new LeaderElection.Input.Woke())))));
+                                                woken -> woken.feed(new CoordinatorInput.Election(
+                                                        new LeaderElection.Input.Woke())))));
             }
         };
     }

@@ -1,15 +1,14 @@
 package shoal.testkit.cluster;
 
-import shoal.codec.wire.FileEntry;
-
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.FileEntry;
+import shoal.core.lifecycle.ClusterState;
 import shoal.core.models.DiskReport;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
 import shoal.core.models.Supply;
-import shoal.core.lifecycle.ClusterState;
 import shoal.core.swarm.Bitfield;
 
 /** A fault of the small model's file. Its loads then look for a source without an end, as real ones do, and only the disks' reports tell why. */

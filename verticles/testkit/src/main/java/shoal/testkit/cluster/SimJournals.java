@@ -1,18 +1,17 @@
 package shoal.testkit.cluster;
 
-import shoal.codec.wire.JournalFrame;
-
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import shoal.core.failover.Liveness;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.JournalFrame;
 import shoal.core.failover.LeaderElection;
+import shoal.core.failover.Liveness;
 import shoal.core.serving.CoordinatorInput;
 import shoal.core.serving.EngineInput;
 import shoal.testkit.cluster.SimStreams.End;
-import shoal.codec.wire.Frame;
 
 /** Carries the journal between simulated coordinators, and watches the leader. */
 final class SimJournals implements SimHeartbeat.Listener {

@@ -1,15 +1,14 @@
 package shoal.testkit.cluster;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import java.util.HashMap;
 import java.util.Map;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
 import shoal.core.prefix.KvMessage;
 import shoal.core.serving.EngineEffect;
 import shoal.core.serving.EngineInput;
 import shoal.testkit.cluster.SimStreams.End;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 
 /** Carries an engine's questions about KV pages to the simulated nodes, in their wire form. */
 final class SimKvNetwork {

@@ -1,7 +1,5 @@
 package shoal.testkit.cluster;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -19,14 +17,15 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
 import shoal.core.prefix.KvMessage;
 import shoal.core.prefix.PageHashes;
 import shoal.core.prefix.PageMessage;
 import shoal.core.prefix.PrefixChoice;
 import shoal.core.prefix.PrefixMessage;
 import shoal.testkit.cluster.SimStreams.End;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 
 /** Answers questions about KV pages as a node does. Pages take their time on its disk and its link. */
 final class SimKvNode {

@@ -9,9 +9,9 @@ import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
-import shoal.core.placement.Privacy;
 import shoal.core.lifecycle.Demand;
 import shoal.core.lifecycle.Loadable;
+import shoal.core.placement.Privacy;
 
 /**
  * Further models of one {@link Cluster} in four, which the real {@link Residency} loads on demand under the same faults. Two large ones do not fit

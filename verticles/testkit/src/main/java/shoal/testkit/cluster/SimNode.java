@@ -1,15 +1,5 @@
 package shoal.testkit.cluster;
 
-import shoal.codec.base.ContextLengths;
-
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.ExpertFrame;
-
-import shoal.codec.wire.KvCacheFrame;
-
-import shoal.codec.wire.EmbeddingFrame;
-
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -27,26 +17,31 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
+import shoal.codec.base.ContextLengths;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertCounts;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.EmbeddingFrame;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ExpertFrame;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.FromStage;
+import shoal.codec.wire.KvCacheFrame;
 import shoal.core.placement.Member;
 import shoal.core.placement.MemoryAccount;
-import shoal.core.scheduling.Scheduler;
 import shoal.core.placement.PlacementEffect;
 import shoal.core.placement.PlacementInput;
 import shoal.core.prefix.PageHashes;
+import shoal.core.scheduling.Scheduler;
 import shoal.core.serving.Engine;
 import shoal.core.serving.EngineInput;
 import shoal.core.serving.Leases;
 import shoal.core.serving.Terms;
 import shoal.testkit.cluster.SimStreams.End;
-import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.FromStage;
 
 /** A node: it loads layers, answers heartbeats with the real {@link Leases}, and runs stages under the real {@link Terms}. */
 final class SimNode {
@@ -304,7 +299,8 @@ final class SimNode {
     private void lost(Running stage, String why) {
         tell(
                 stage,
-                new BatchFrame.StageFailed(stage.task.pipeline(), stage.task.epoch(), 0, List.of(), ErrorCode.LOST, why));
+                new BatchFrame.StageFailed(
+                        stage.task.pipeline(), stage.task.epoch(), 0, List.of(), ErrorCode.LOST, why));
     }
 
     private void tell(Running stage, Frame frame) {
@@ -318,7 +314,8 @@ final class SimNode {
             case BatchFrame.Activation rows -> compute(rows.head(), frame);
             case BatchFrame.Replay(BatchHead head) -> compute(head, frame);
             case BatchFrame.OpenSequence open -> compute(open.pipeline(), open.epoch(), open.stage(), 0, secret(frame));
-            case BatchFrame.SequenceTokens told -> compute(told.pipeline(), told.epoch(), told.stage(), 0, secret(frame));
+            case BatchFrame.SequenceTokens told ->
+                compute(told.pipeline(), told.epoch(), told.stage(), 0, secret(frame));
             case EmbeddingFrame.PictureRows rows -> compute(rows.pipeline(), rows.epoch(), 0, 0, secret(frame));
             case BatchFrame.Release release ->
                 List.copyOf(stages.values()).stream()
@@ -380,7 +377,8 @@ final class SimNode {
                     cluster.reach(Scenario.Trait.EXPERTS);
                     tell(
                             stage,
-                            new ExpertFrame.ExpertReport(pipeline, of, number, ExpertCounts.NONE, List.of(), 0, List.of()));
+                            new ExpertFrame.ExpertReport(
+                                    pipeline, of, number, ExpertCounts.NONE, List.of(), 0, List.of()));
                 }
             });
         });

@@ -1,7 +1,5 @@
 package shoal.testkit.cluster;
 
-import shoal.codec.wire.LivenessFrame;
-
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -20,15 +18,16 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
-import shoal.core.failover.Liveness;
-import shoal.core.placement.Member;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.LivenessFrame;
 import shoal.core.failover.LeaderElection;
+import shoal.core.failover.Liveness;
+import shoal.core.lifecycle.LifecycleEffect;
+import shoal.core.placement.Member;
 import shoal.core.placement.PlacementEffect;
 import shoal.core.placement.PlacementInput;
-import shoal.core.lifecycle.LifecycleEffect;
 import shoal.core.serving.CoordinatorInput;
 import shoal.core.serving.EngineInput;
-import shoal.codec.wire.ErrorCode;
 
 /** A simulated coordinator's dealings with nodes: it finds and watches them, and carries out plans and loads. */
 final class SimPlacement implements SimHeartbeat.Listener {
@@ -177,13 +176,15 @@ final class SimPlacement implements SimHeartbeat.Listener {
 
     @Override
     public Supplier<Runnable> question(SimHost node, boolean answers) {
-        LivenessFrame.AskLease ask = coordinator.state.askLease(answers, host.process().nowNanos());
+        LivenessFrame.AskLease ask =
+                coordinator.state.askLease(answers, host.process().nowNanos());
         Epoch own = coordinator.state.reconciler().epoch();
         return () -> {
             SimNode asked = model.node(node);
             asked.epoch = own.compareTo(asked.epoch) > 0 ? own : asked.epoch;
             Epoch newest = asked.epoch;
-            LivenessFrame.Lease lease = asked.leases.answer(host.id, ask, node.process().nowNanos());
+            LivenessFrame.Lease lease =
+                    asked.leases.answer(host.id, ask, node.process().nowNanos());
             return () -> {
                 if (!leavesAlone(node) && !isLost(node)) {
                     coordinator.feed(new CoordinatorInput.Election(new LeaderElection.Input.Reported(node.id, lease)));

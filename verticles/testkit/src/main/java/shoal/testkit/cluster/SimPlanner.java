@@ -1,13 +1,12 @@
 package shoal.testkit.cluster;
 
-import shoal.codec.base.ContextLengths;
-
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.ContextLengths;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertRegistry;
@@ -16,12 +15,12 @@ import shoal.core.placement.ContextFitting;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.Member;
 import shoal.core.placement.ModelParts;
+import shoal.core.placement.PlacementEffect;
+import shoal.core.placement.PlacementInput;
 import shoal.core.placement.PlacementPlanner;
 import shoal.core.placement.PlacementPolicy;
 import shoal.core.placement.PlacementPolicy.Occasion;
 import shoal.core.placement.Situation;
-import shoal.core.placement.PlacementEffect;
-import shoal.core.placement.PlacementInput;
 import shoal.core.serving.Coordinator;
 
 /** Answers a coordinator's wishes for a plan with the real {@link PlacementPolicy} and the real account of memory, for nodes on one network. */

@@ -8,10 +8,10 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.wire.ActivationType;
 import shoal.core.placement.PipelineRoute;
 import shoal.core.serving.Pipeline;
 import shoal.core.serving.Surroundings;
-import shoal.codec.wire.ActivationType;
 
 /** What is the same around every simulated engine: a model without files or text, whose rows travel unrounded. */
 public abstract class SimSurroundings implements Surroundings {

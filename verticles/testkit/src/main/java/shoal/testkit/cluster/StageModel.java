@@ -1,11 +1,5 @@
 package shoal.testkit.cluster;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.SessionToken;
-
-import shoal.codec.wire.EmbeddingFrame;
-
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.FloatBuffer;
@@ -20,16 +14,19 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
-import shoal.core.failover.ReplayLog;
-import shoal.core.scheduling.SnapshotPlan;
-import shoal.core.failover.StageLedger;
-import shoal.core.prefix.PageHashes;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.BatchHead;
+import shoal.codec.wire.EmbeddingFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.SessionToken;
 import shoal.codec.wire.Slice;
+import shoal.core.failover.ReplayLog;
+import shoal.core.failover.StageLedger;
+import shoal.core.prefix.PageHashes;
+import shoal.core.scheduling.SnapshotPlan;
 
 /**
  * One stage of a {@link HashModel}. It decides with the real {@link StageLedger} and {@link ReplayLog}. Its public fields are for a
@@ -410,8 +407,7 @@ public final class StageModel {
                 } else {
                     token = HashModel.token(logits, how.sampling(), List.of());
                 }
-                tokens.add(
-                        new SessionToken(slice.session(), known + i, token, 0, List.of(), SamplingState.START));
+                tokens.add(new SessionToken(slice.session(), known + i, token, 0, List.of(), SamplingState.START));
                 if (!slice.goesOnAfter(i, token)) {
                     break;
                 }

@@ -1,13 +1,12 @@
 package shoal.testkit.cluster;
 
-import shoal.codec.wire.JournalFrame;
-
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.JournalFrame;
 
 /** What one standby has acknowledged, as a witness on the wire sees it. It shares no code with the journal that it checks. */
 final class StandbyCopy {

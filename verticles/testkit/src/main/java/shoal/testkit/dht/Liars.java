@@ -1,7 +1,5 @@
 package shoal.testkit.dht;
 
-import shoal.codec.wire.DhtFrame;
-
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -13,6 +11,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.DhtFrame;
 import shoal.codec.wire.Frame;
 
 /**

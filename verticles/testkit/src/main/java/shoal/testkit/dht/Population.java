@@ -1,7 +1,5 @@
 package shoal.testkit.dht;
 
-import shoal.codec.wire.DhtFrame;
-
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -14,11 +12,12 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.DhtFrame;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.SignedRecord;
 import shoal.core.dht.Dht;
 import shoal.testkit.sim.SimNetwork;
 import shoal.testkit.sim.Simulation;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.SignedRecord;
 
 /**
  * A network of {@link Dht} machines that all join through the first one; no table is filled from outside. A message takes 10 to

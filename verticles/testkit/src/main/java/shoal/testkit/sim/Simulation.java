@@ -1,12 +1,11 @@
 package shoal.testkit.sim;
 
-import shoal.codec.base.Seeds;
-
 import java.time.Duration;
 import java.util.PriorityQueue;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
+import shoal.codec.base.Seeds;
 import shoal.codec.base.StateMachine;
 
 /**

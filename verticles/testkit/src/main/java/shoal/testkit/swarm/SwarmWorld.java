@@ -15,10 +15,10 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.metainfo.Pieces;
 import shoal.core.swarm.Bitfield;
 import shoal.core.swarm.Download;
-import shoal.core.swarm.SuperSeeding;
 import shoal.core.swarm.PeerKey;
 import shoal.core.swarm.RateLimit;
 import shoal.core.swarm.SourceClass;
+import shoal.core.swarm.SuperSeeding;
 import shoal.core.swarm.UploadScheduler;
 
 /**

@@ -9,9 +9,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash160;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.core.bittorrent.PeerList;
 import shoal.core.bittorrent.PeerMessage;
-import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.spi.ByteStream;
 

@@ -1,7 +1,5 @@
 package shoal.verticles.torrent;
 
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Future;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -12,10 +10,11 @@ import java.util.function.Function;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.core.bittorrent.FileSpan;
-import shoal.core.bittorrent.HashLayers;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.wire.PieceFrame;
+import shoal.core.bittorrent.FileSpan;
+import shoal.core.bittorrent.HashLayers;
 import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.torrent.spi.SharedFile;
 

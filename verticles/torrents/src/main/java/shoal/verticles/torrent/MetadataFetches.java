@@ -10,16 +10,16 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.core.bittorrent.ExtensionHandshake;
-import shoal.core.bittorrent.HashLayers;
-import shoal.core.bittorrent.MetadataMessage;
-import shoal.core.bittorrent.PeerMessage;
-import shoal.core.bittorrent.PeerMessage.HashRange;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.core.bittorrent.ExtensionHandshake;
+import shoal.core.bittorrent.HashLayers;
+import shoal.core.bittorrent.MetadataMessage;
+import shoal.core.bittorrent.PeerMessage;
+import shoal.core.bittorrent.PeerMessage.HashRange;
 
 /** What a swarm asks its peers for before any piece: the info dictionary (BEP 9), and the piece layers of files (BEP 52). */
 final class MetadataFetches {

@@ -5,11 +5,11 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.MalformedException;
+import shoal.codec.metainfo.TorrentInfo;
 import shoal.core.bittorrent.ExtensionHandshake;
 import shoal.core.bittorrent.MetadataMessage;
 import shoal.core.bittorrent.PeerMessage;
 import shoal.core.bittorrent.PeerMessage.Signal;
-import shoal.codec.metainfo.TorrentInfo;
 import shoal.verticles.torrent.spi.ByteStream;
 
 /** One peer of a swarm after the handshake. The session tracks its pieces and dispatches its messages. */

@@ -8,11 +8,11 @@ import java.util.List;
 import java.util.SequencedMap;
 import java.util.concurrent.atomic.AtomicLong;
 import shoal.codec.base.MalformedException;
+import shoal.codec.metainfo.Pieces;
+import shoal.codec.metainfo.TorrentInfo;
 import shoal.core.bittorrent.PeerEncoder;
 import shoal.core.bittorrent.PeerMessage;
 import shoal.core.bittorrent.PeerMessage.Block;
-import shoal.codec.metainfo.Pieces;
-import shoal.codec.metainfo.TorrentInfo;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.PooledBuffer;
 

@@ -1,7 +1,5 @@
 package shoal.core.member;
 
-import shoal.codec.wire.MembershipFrame;
-
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
@@ -11,6 +9,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.fuzz.Fuzzed;

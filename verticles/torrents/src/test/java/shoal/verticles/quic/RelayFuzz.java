@@ -1,7 +1,5 @@
 package shoal.verticles.quic;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.netty.buffer.ByteBuf;
@@ -15,9 +13,10 @@ import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.util.List;
 import shoal.codec.base.Hash256;
-import shoal.core.relay.Mark;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
+import shoal.core.relay.Mark;
 import shoal.verticles.fuzz.Fuzzed;
 
 /**

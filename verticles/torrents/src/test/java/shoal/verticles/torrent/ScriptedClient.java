@@ -15,6 +15,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash160;
+import shoal.codec.metainfo.TorrentInfo;
 import shoal.core.bittorrent.ExtensionHandshake;
 import shoal.core.bittorrent.MetadataMessage;
 import shoal.core.bittorrent.PeerDecoder;
@@ -22,7 +23,6 @@ import shoal.core.bittorrent.PeerEncoder;
 import shoal.core.bittorrent.PeerMessage;
 import shoal.core.bittorrent.PeerMessage.Block;
 import shoal.core.bittorrent.PeerMessage.Signal;
-import shoal.codec.metainfo.TorrentInfo;
 
 /** A v1 seeder on blocking sockets, which misbehaves as a test tells it to. */
 final class ScriptedClient implements AutoCloseable {

@@ -1,9 +1,5 @@
 package shoal.verticles.api.generation;
 
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.GenerationFrame;
-
 import static shoal.verticles.api.http.RequestFields.flag;
 import static shoal.verticles.api.http.RequestFields.isGiven;
 import static shoal.verticles.api.http.RequestFields.kind;
@@ -14,6 +10,8 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.JournalFrame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.api.http.ApiException;

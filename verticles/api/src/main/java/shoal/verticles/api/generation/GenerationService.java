@@ -1,7 +1,5 @@
 package shoal.verticles.api.generation;
 
-import shoal.codec.wire.JournalFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.ext.web.RoutingContext;
@@ -14,13 +12,14 @@ import java.util.concurrent.Callable;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.JournalFrame;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.TraceContext;
+import shoal.core.lifecycle.ClusterState;
 import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.core.lifecycle.ModelCard;
 import shoal.core.lifecycle.SharedWeights;
-import shoal.core.lifecycle.ClusterState;
 import shoal.core.serving.Users;
-import shoal.codec.wire.ModelPreset;
-import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.JsonBodyParser;

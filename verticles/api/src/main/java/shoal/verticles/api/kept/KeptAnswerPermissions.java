@@ -5,11 +5,11 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.Right;
 import shoal.core.kept.AnswerRequestContext;
 import shoal.core.member.Member;
 import shoal.core.people.Person;
 import shoal.core.serving.Users;
-import shoal.codec.wire.Right;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.PeopleRecord;
 

@@ -1,7 +1,5 @@
 package shoal.verticles.api.kept;
 
-import shoal.codec.wire.ProxyFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
@@ -11,6 +9,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ProxyFrame;
 import shoal.core.kept.AnswerCopy;
 import shoal.core.kept.AnswerReplicationReply;
 import shoal.core.kept.AnswerReplicationRequest;

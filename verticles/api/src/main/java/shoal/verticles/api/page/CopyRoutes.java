@@ -1,7 +1,5 @@
 package shoal.verticles.api.page;
 
-import shoal.codec.wire.FileEntry;
-
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
 import io.vertx.ext.web.Router;
@@ -17,10 +15,11 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteRange;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Urgency;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
 import shoal.core.people.Person;
-import shoal.codec.wire.Urgency;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.JsonBodyParser;
@@ -186,8 +185,8 @@ public final class CopyRoutes {
     /** A page asks no source again that has sent it a damaged piece, so the store checks them first. */
     private Path intact(FileEntry file, ByteRange range) throws IOException {
         long first = range.offset() / Pieces.BLOCK_SIZE;
-        Objects.requireNonNull(store)
-                .pieces().read(file.piecesRoot(), first, (int) (Math.ceilDiv(range.end(), Pieces.BLOCK_SIZE) - first));
+        Objects.requireNonNull(store).pieces().read(file.piecesRoot(), first, (int)
+                (Math.ceilDiv(range.end(), Pieces.BLOCK_SIZE) - first));
         return stored(file).path();
     }
 

@@ -11,12 +11,12 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.NodeId;
+import shoal.core.lifecycle.ClusterState;
+import shoal.core.lifecycle.ModelState;
+import shoal.core.lifecycle.RequestStatus;
 import shoal.core.member.MachineNames;
 import shoal.core.people.People;
 import shoal.core.people.Person;
-import shoal.core.lifecycle.ModelState;
-import shoal.core.lifecycle.RequestStatus;
-import shoal.core.lifecycle.ClusterState;
 import shoal.verticles.order.RequestList;
 
 /** Describes this machine's requests at one moment, in the names that people know. Give it the oldest first. */

@@ -1,9 +1,5 @@
 package shoal.verticles.api.routing;
 
-import shoal.codec.wire.ProxyFrame;
-
-import shoal.codec.wire.GenerationFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -20,13 +16,15 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.lifecycle.CoordinatorStatus;
-import shoal.core.lifecycle.ModelCard;
-import shoal.core.lifecycle.ClusterState;
 import shoal.codec.wire.CoordinatorState;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.ProxyFrame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
+import shoal.core.lifecycle.ClusterState;
+import shoal.core.lifecycle.CoordinatorStatus;
+import shoal.core.lifecycle.ModelCard;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.requests.InFlightRequest;

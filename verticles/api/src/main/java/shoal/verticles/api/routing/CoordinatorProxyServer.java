@@ -1,9 +1,5 @@
 package shoal.verticles.api.routing;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.ProxyFrame;
-
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpClient;
@@ -23,13 +19,15 @@ import java.util.UUID;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
-import shoal.core.people.Person;
-import shoal.core.serving.Users;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ProxyFrame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
+import shoal.core.people.Person;
+import shoal.core.serving.Users;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.HttpResourceBudget;

@@ -1,7 +1,5 @@
 package shoal.verticles.api.routing;
 
-import shoal.codec.wire.ProxyFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -11,9 +9,10 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import shoal.core.people.Person;
-import shoal.core.lifecycle.RequestStatus;
+import shoal.codec.wire.ProxyFrame;
 import shoal.codec.wire.TraceContext;
+import shoal.core.lifecycle.RequestStatus;
+import shoal.core.people.Person;
 import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.http.RequestStatusJson;
 import shoal.verticles.bus.JobMessage;

@@ -1,21 +1,20 @@
 package shoal.verticles.api.routing;
 
-import shoal.codec.wire.GenerationFrame;
-
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.CoordinatorState;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.Progress;
 import shoal.core.lifecycle.ModelCard;
 import shoal.core.lifecycle.RequestStatus;
 import shoal.core.serving.AnswerOwner;
 import shoal.core.serving.AnswerOwner.Effect;
 import shoal.core.serving.AnswerOwner.Input;
-import shoal.codec.wire.CoordinatorState;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Progress;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.requests.InFlightRequest;

@@ -1,7 +1,5 @@
 package shoal.verticles.api.routing;
 
-import shoal.codec.wire.GenerationFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.eventbus.MessageConsumer;
 import java.util.ArrayList;
@@ -13,8 +11,9 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import shoal.core.lifecycle.ModelCard;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.GenerationFrame;
+import shoal.core.lifecycle.ModelCard;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.RequestFootprint;

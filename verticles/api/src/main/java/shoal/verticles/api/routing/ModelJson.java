@@ -1,13 +1,13 @@
 package shoal.verticles.api.routing;
 
 import java.util.List;
-import shoal.core.member.Member;
-import shoal.core.models.ModelFacts;
-import shoal.core.lifecycle.CoordinatorStatus;
-import shoal.core.lifecycle.ModelCard;
-import shoal.core.lifecycle.ClusterState;
 import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ModelPreset;
+import shoal.core.lifecycle.ClusterState;
+import shoal.core.lifecycle.CoordinatorStatus;
+import shoal.core.lifecycle.ModelCard;
+import shoal.core.member.Member;
+import shoal.core.models.ModelFacts;
 import shoal.verticles.api.http.JsonResponses;
 import tools.jackson.databind.node.ObjectNode;
 

@@ -1,15 +1,13 @@
 package shoal.verticles.api.routing;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.ProxyFrame;
-
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.nio.ByteBuffer;
 import java.util.function.IntPredicate;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ProxyFrame;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.peer.FrameStream;
 

@@ -1,15 +1,5 @@
 package shoal.verticles.api.routing;
 
-import shoal.codec.wire.StopReason;
-
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.ProxyFrame;
-
-import shoal.codec.wire.GenerationFrame;
-
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
@@ -21,7 +11,6 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.text.reply.ReplyEvent;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.LayerRange;
@@ -29,14 +18,20 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.Varint;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.text.reply.ReplyEvent;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.JournalFrame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
+import shoal.codec.wire.ProxyFrame;
+import shoal.codec.wire.StopReason;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.bus.JobMessage;
@@ -214,10 +209,10 @@ final class ProxyMessageCodec {
     }
 
     private void put(JobMessage.Warning warning) {
-out.putText(warning.code()).putText(warning.message()).putVarint(warning.keptMessages());
-}
+        out.putText(warning.code()).putText(warning.message()).putVarint(warning.keptMessages());
+    }
 
-private void put(JobMessage.Prompt prompt) {
+    private void put(JobMessage.Prompt prompt) {
         switch (prompt) {
             case JobMessage.Prompt.Text(String text) -> out.putByte(0).putText(text);
             case JobMessage.Prompt.Tokens(List<Integer> ids) -> {
@@ -344,11 +339,7 @@ private void put(JobMessage.Prompt prompt) {
                             "");
                 case DISCARD -> new JobMessage.CancelGeneration(job, true);
                 case FINISH -> new JobMessage.FinishGeneration(job);
-                case ACCEPTED ->
-                    new JobMessage.GenerationAccepted(
-                            text(),
-                            tokenized(),
-                            list(this::warning));
+                case ACCEPTED -> new JobMessage.GenerationAccepted(text(), tokenized(), list(this::warning));
                 case TOO_LONG -> new JobMessage.PromptTooLong(number(), number());
                 case BAD_REQUEST -> new JobMessage.BadRequest(text());
                 case PREFILLING ->
@@ -360,17 +351,15 @@ private void put(JobMessage.Prompt prompt) {
                             list(this::event), logprobs(), ChosenToken.read(in), Provenance.read(in), number() - 1);
                 case ENDED -> ended();
                 case BROKEN -> new JobMessage.GenerationEvent.Failed(ErrorCode.ofNumber(number()), text());
-                case EMBEDDED ->
-                    new JobMessage.Embedded(
-                            list(this::vector), number(), list(this::warning));
+                case EMBEDDED -> new JobMessage.Embedded(list(this::vector), number(), list(this::warning));
             };
         }
 
         private JobMessage.Warning warning() {
-return new JobMessage.Warning(text(), text()).keeping(number());
-}
+            return new JobMessage.Warning(text(), text()).keeping(number());
+        }
 
-private JobMessage generation() {
+        private JobMessage generation() {
             return new JobMessage.StartGeneration(
                     job,
                     prompt(),

@@ -1,7 +1,5 @@
 package shoal.verticles.api.routing;
 
-import shoal.codec.wire.ProxyFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -9,10 +7,11 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.core.people.Person;
+import shoal.codec.wire.ProxyFrame;
+import shoal.codec.wire.TraceContext;
 import shoal.core.lifecycle.ModelCard;
 import shoal.core.lifecycle.RequestStatus;
-import shoal.codec.wire.TraceContext;
+import shoal.core.people.Person;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.requests.InFlightRequest;

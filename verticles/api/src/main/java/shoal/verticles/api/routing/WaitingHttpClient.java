@@ -1,7 +1,5 @@
 package shoal.verticles.api.routing;
 
-import shoal.codec.wire.ProxyFrame;
-
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
@@ -10,8 +8,9 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.core.lifecycle.RequestStatus;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ProxyFrame;
+import shoal.core.lifecycle.RequestStatus;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestFootprint;

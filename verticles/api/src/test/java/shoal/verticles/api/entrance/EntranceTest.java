@@ -1,7 +1,5 @@
 package shoal.verticles.api.entrance;
 
-import shoal.codec.wire.MembershipFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -40,13 +38,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.core.member.Charter;
-import shoal.core.member.Roster;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.core.member.Charter;
+import shoal.core.member.Roster;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.api.page.PageFiles;
@@ -171,7 +170,8 @@ final class EntranceTest {
                 .compose(peer -> peer.ask(StreamKind.MEMBERS, wish, BOUND))
                 .await();
         guest.close().await();
-        return start(new SwarmStore(store).admitted(owner.book.machine(), (MembershipFrame.Admitted) answer), generation);
+        return start(
+                new SwarmStore(store).admitted(owner.book.machine(), (MembershipFrame.Admitted) answer), generation);
     }
 
     private static Frame wish(Machine from, Machine to, String wish) {

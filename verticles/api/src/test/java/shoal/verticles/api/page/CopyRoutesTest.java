@@ -1,7 +1,5 @@
 package shoal.verticles.api.page;
 
-import shoal.codec.wire.FileEntry;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -11,9 +9,10 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Overlays;
 import shoal.core.models.ModelFiles;
 import shoal.core.people.Person;
-import shoal.codec.wire.Overlays;
 import shoal.verticles.api.http.ApiException;
 
 class CopyRoutesTest {

@@ -1,11 +1,5 @@
 package shoal.verticles.api.routing;
 
-import java.util.Set;
-
-import shoal.codec.wire.PeerInfo;
-
-import shoal.codec.wire.ProxyFrame;
-
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -20,6 +14,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -31,12 +26,14 @@ import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.serving.Users;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.PeerInfo;
 import shoal.codec.wire.Protocol;
+import shoal.codec.wire.ProxyFrame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.core.serving.Users;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.HttpResourceBudget;
 import shoal.verticles.api.http.SameOriginCheck;
@@ -109,7 +106,8 @@ class CoordinatorProxyServerTest {
                         right,
                         "isTrusted",
                         true,
-                        "info", new PeerInfo(Set.of(StreamKind.MEMBERS), right, false, false),
+                        "info",
+                        new PeerInfo(Set.of(StreamKind.MEMBERS), right, false, false),
                         "isCoordinatorOf",
                         right == Right.COORDINATE,
                         "id",

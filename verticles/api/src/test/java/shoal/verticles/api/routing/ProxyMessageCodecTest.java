@@ -1,11 +1,5 @@
 package shoal.verticles.api.routing;
 
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.ProxyFrame;
-
-import shoal.codec.wire.StopReason;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -17,16 +11,19 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import shoal.codec.base.MalformedException;
 import shoal.codec.text.reply.ReplyEvent;
 import shoal.codec.text.reply.ToolChoice;
-import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.JournalFrame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
+import shoal.codec.wire.ProxyFrame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.SamplingValues;
+import shoal.codec.wire.StopReason;
 import shoal.verticles.bus.JobMessage;
 
 class ProxyMessageCodecTest {
@@ -53,9 +50,14 @@ class ProxyMessageCodecTest {
         List<?> conversation = List.of(Map.of("role", "user", "content", "🐟", "weight", 1.0, "turn", 1));
         return List.of(
                 job(new JobMessage.Prompt.Text("Once")),
-new JobMessage.Embedded(List.of(), 1, List.of()),
-new JobMessage.Embedded(List.of(), 1, List.of(new JobMessage.Warning("code", "text").keeping(2))),
-new JobMessage.GenerationEvent.Token(List.of(), List.of(), new ChosenToken(5, -1, List.of(), SamplingState.START), Provenance.NONE, -1),
+                new JobMessage.Embedded(List.of(), 1, List.of()),
+                new JobMessage.Embedded(List.of(), 1, List.of(new JobMessage.Warning("code", "text").keeping(2))),
+                new JobMessage.GenerationEvent.Token(
+                        List.of(),
+                        List.of(),
+                        new ChosenToken(5, -1, List.of(), SamplingState.START),
+                        Provenance.NONE,
+                        -1),
                 job(new JobMessage.Prompt.Tokens(List.of(1, 2))),
                 job(new JobMessage.Prompt.Gap("a", "b", List.of(new JobMessage.Prompt.Gap.Excerpt("c", "d")))),
                 job(new JobMessage.Prompt.Chat(

@@ -1,9 +1,5 @@
 package shoal.verticles.cli.files;
 
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.io.IOException;
@@ -42,7 +38,9 @@ import shoal.codec.metainfo.MagnetLink;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.TransferMessage;

@@ -4,12 +4,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.Gguf;
 import shoal.codec.text.ChatEncoder;
 import shoal.codec.text.ChatTemplate;
 import shoal.codec.text.Tokenizer;
 import shoal.codec.text.reply.ChatFormat;
-import shoal.codec.base.MalformedException;
-import shoal.codec.gguf.Gguf;
 
 /** A conversation as a prompt, by the model's chat template or another one. */
 public final class ChatPrompt {

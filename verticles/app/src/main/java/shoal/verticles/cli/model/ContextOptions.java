@@ -6,12 +6,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
+import shoal.codec.gguf.Gguf;
+import shoal.engine.arch.Architectures;
 import shoal.engine.generate.ContextMemory;
 import shoal.engine.model.CacheSetting;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.ModelLayout;
-import shoal.engine.arch.Architectures;
-import shoal.codec.gguf.Gguf;
 import shoal.verticles.forecast.ModelRequirements;
 import tools.jackson.databind.JsonNode;
 

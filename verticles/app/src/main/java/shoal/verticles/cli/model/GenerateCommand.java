@@ -1,7 +1,5 @@
 package shoal.verticles.cli.model;
 
-import shoal.codec.wire.GenerationFrame;
-
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -22,16 +20,17 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
+import shoal.codec.base.Endpoint;
+import shoal.codec.expert.ExpertCounts;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.text.Tokenizer;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Sampling;
 import shoal.engine.generate.Drafter;
 import shoal.engine.generate.Generation;
 import shoal.engine.generate.GenerationRequest;
 import shoal.engine.generate.LocalGenerator;
-import shoal.codec.text.Tokenizer;
-import shoal.codec.base.Endpoint;
-import shoal.codec.expert.ExpertCounts;
-import shoal.codec.gguf.Gguf;
-import shoal.codec.wire.ModelPreset;
-import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.common.Output;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.Version;

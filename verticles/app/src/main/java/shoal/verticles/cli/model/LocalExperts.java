@@ -5,15 +5,15 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.expert.ExpertCounts;
+import shoal.codec.expert.ExpertId;
+import shoal.codec.expert.ExpertRegistry;
 import shoal.engine.expert.DiskExperts;
 import shoal.engine.expert.ExpertBuffer;
 import shoal.engine.expert.ExpertCache;
 import shoal.engine.expert.ExpertSource;
 import shoal.engine.model.ArrivingBytes;
 import shoal.engine.model.ModelFile;
-import shoal.codec.expert.ExpertCounts;
-import shoal.codec.expert.ExpertId;
-import shoal.codec.expert.ExpertRegistry;
 import shoal.verticles.inferencestage.StageRegistry;
 
 /** Pages the experts of a model that runs in this process. */

@@ -1,21 +1,20 @@
 package shoal.verticles.cli.model;
 
-import shoal.codec.base.ContextLengths;
-
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.bridge.kernel.CacheType;
-import shoal.engine.model.StageMemory;
-import shoal.engine.arch.Architectures;
+import shoal.codec.base.ContextLengths;
+import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.gguf.Gguf;
 import shoal.core.draft.DraftPolicy;
 import shoal.core.draft.SiblingSize;
-import shoal.codec.expert.ExpertRegistry;
 import shoal.core.expert.ExpertSlots;
-import shoal.codec.gguf.Gguf;
 import shoal.core.scheduling.SnapshotPlan;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.StageMemory;
 import shoal.verticles.config.Amounts;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.inferencestage.StageRegistry;

@@ -1,9 +1,5 @@
 package shoal.verticles.cli.model;
 
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.PieceFrame;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,21 +16,23 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.bridge.kernel.CacheType;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.Endpoint;
+import shoal.codec.metainfo.InfoHash;
+import shoal.codec.metainfo.MagnetLink;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
+import shoal.codec.wire.StreamKind;
+import shoal.core.prefix.PageHashes;
+import shoal.core.prefix.PrefixChoice;
+import shoal.core.prefix.PrefixHeader;
+import shoal.core.prefix.StateKind;
 import shoal.engine.model.Stage;
 import shoal.engine.prefix.DamagedPrefixException;
 import shoal.engine.prefix.PrefixFile;
 import shoal.engine.prefix.PrefixStates;
 import shoal.engine.prefix.PrefixView;
-import shoal.codec.base.Bounds;
-import shoal.codec.base.Endpoint;
-import shoal.codec.metainfo.InfoHash;
-import shoal.codec.metainfo.MagnetLink;
-import shoal.core.prefix.PageHashes;
-import shoal.core.prefix.PrefixChoice;
-import shoal.core.prefix.PrefixHeader;
-import shoal.core.prefix.StateKind;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.StreamKind;
 import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkOptions;

@@ -1,7 +1,5 @@
 package shoal.verticles.cli.swarm;
 
-import shoal.codec.wire.GenerationFrame;
-
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -21,6 +19,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.GenerationFrame;
 import shoal.core.placement.PlacementPlanner;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.Models;
@@ -98,7 +97,8 @@ public final class PlanCommand implements Callable<Integer> {
     public Integer call() throws IOException, InterruptedException {
         Integer wish = sequences;
         if (wish != null && (wish < 0 || wish > GenerationFrame.AskPlan.MAX_SEQUENCES)) {
-            throw new IOException("--sequences is " + wish + ", allowed are 0.." + GenerationFrame.AskPlan.MAX_SEQUENCES + ".");
+            throw new IOException(
+                    "--sequences is " + wish + ", allowed are 0.." + GenerationFrame.AskPlan.MAX_SEQUENCES + ".");
         }
         String name = model;
         Path machines = nodes;

@@ -1,7 +1,5 @@
 package shoal.verticles.cli.swarm;
 
-import shoal.codec.wire.LivenessFrame;
-
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
@@ -17,6 +15,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.LivenessFrame;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.Version;

@@ -29,18 +29,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.engine.generate.GenerationRequest;
-import shoal.engine.generate.LocalGenerator;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
-import shoal.engine.make.FileType;
-import shoal.engine.make.RandomModel;
-import shoal.engine.make.Recipe;
-import shoal.engine.model.ArrivingModel;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.StageSettings;
-import shoal.engine.model.TensorSource;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.LayerRange;
@@ -50,6 +41,15 @@ import shoal.codec.metainfo.MagnetLink;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Sampling;
+import shoal.engine.generate.GenerationRequest;
+import shoal.engine.generate.LocalGenerator;
+import shoal.engine.make.FileType;
+import shoal.engine.make.RandomModel;
+import shoal.engine.make.Recipe;
+import shoal.engine.model.ArrivingModel;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.StageSettings;
+import shoal.engine.model.TensorSource;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.client.BlockingWait;
@@ -108,11 +108,13 @@ final class ModelArrivalTest {
             for (int piece = withheld.nextClearBit(0);
                     piece < pieces.count();
                     piece = withheld.nextClearBit(piece + 1)) {
-                peer.store.pieces().write(
-                        metainfo.piecesRoot(),
-                        piece,
-                        ByteBuffer.wrap(bytes, (int) pieces.offsetOf(piece), pieces.sizeOf(piece))
-                                .slice());
+                peer.store
+                        .pieces()
+                        .write(
+                                metainfo.piecesRoot(),
+                                piece,
+                                ByteBuffer.wrap(bytes, (int) pieces.offsetOf(piece), pieces.sizeOf(piece))
+                                        .slice());
             }
             server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, List.of());
             BlockingWait.await(peer.deploy(server));

@@ -197,7 +197,15 @@ final class ModelsTest {
         Path fetched;
         try (CommandPeer seeder = CommandPeer.open(
                 Environment.ofProcess(), home.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
-            link = new MagnetLink(seeder.store.adoption().adopt(Checkout.MODEL).metainfo().infoHash(), null, List.of()).toString();
+            link = new MagnetLink(
+                            seeder.store
+                                    .adoption()
+                                    .adopt(Checkout.MODEL)
+                                    .metainfo()
+                                    .infoHash(),
+                            null,
+                            List.of())
+                    .toString();
             var web = new FileServerVerticle(seeder.store, seeder.bus, seeder.profile.upload(), "127.0.0.1", 0);
             BlockingWait.await(
                     seeder.deploy(new PieceServerVerticle(seeder.endpoint, seeder.store, seeder.bus, seeder.profile)));

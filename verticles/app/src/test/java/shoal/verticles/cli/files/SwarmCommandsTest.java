@@ -548,7 +548,10 @@ class SwarmCommandsTest {
             BlockingWait.await(rendezvous.vertx.deployVerticle(
                     new PushVerticle(rendezvous.endpoint, rendezvous.store, rendezvous.bus, rendezvous.profile)));
             rendezvous.store.begin(metainfo); // an earlier push, of model.gguf, has left a piece
-            rendezvous.store.pieces().write(metainfo.piecesRoot(), 2, java.nio.ByteBuffer.wrap(bytes, 2 * 65_536, 65_536));
+            rendezvous
+                    .store
+                    .pieces()
+                    .write(metainfo.piecesRoot(), 2, java.nio.ByteBuffer.wrap(bytes, 2 * 65_536, 65_536));
             String to = rendezvous.endpoint.bound().toString();
             String[] push = {"push", "--to", to, "--identity", key.toString(), "--json", ""};
             push[push.length - 1] = two.toString();
@@ -597,8 +600,10 @@ class SwarmCommandsTest {
                     Environment.ofProcess(),
                     Files.copy(shard, directory.resolve("shard-3.gguf")))); // an earlier push has left three pieces
             for (int piece = 2; piece < 5; piece++) {
-                rendezvous.store.pieces().write(
-                        metainfo.piecesRoot(), piece, java.nio.ByteBuffer.wrap(bytes, piece * 65_536, 65_536));
+                rendezvous
+                        .store
+                        .pieces()
+                        .write(metainfo.piecesRoot(), piece, java.nio.ByteBuffer.wrap(bytes, piece * 65_536, 65_536));
             }
             String to = rendezvous.endpoint.bound().toString();
             run("push", "--to", to, "--identity", key.toString(), "--json", shard.toString(), second.toString());

@@ -1,7 +1,5 @@
 package shoal.verticles.cli.machine;
 
-import shoal.codec.base.ContextLengths;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -16,6 +14,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.base.ContextLengths;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.LayerWeights;

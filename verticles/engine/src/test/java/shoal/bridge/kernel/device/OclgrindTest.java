@@ -12,9 +12,6 @@ import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.codec.SharedData;
-import shoal.engine.generate.GenerationRequest;
-import shoal.engine.generate.LocalGenerator;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelSettings;
@@ -23,10 +20,13 @@ import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.opencl.OpenClProvider;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.StageSettings;
+import shoal.codec.SharedData;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.wire.Sampling;
+import shoal.engine.generate.GenerationRequest;
+import shoal.engine.generate.LocalGenerator;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.StageSettings;
 
 /** PoCL runs a group's items in turn, so it hides races. Oclgrind simulates a device, and reports data races, accesses out of bounds, and barriers that only some items reach. */
 @Tag("deep")

@@ -1,7 +1,5 @@
 package shoal.bridge.kernel.ggml;
 
-import shoal.codec.base.ContextLengths;
-
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -20,6 +18,7 @@ import shoal.bridge.kernel.DryRun;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.SplitKernels;
+import shoal.codec.base.ContextLengths;
 import shoal.engine.model.Batch;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Stage;

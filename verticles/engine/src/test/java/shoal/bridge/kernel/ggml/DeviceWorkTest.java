@@ -22,11 +22,11 @@ import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.codec.gguf.TensorInfo;
 import shoal.engine.make.FileType;
 import shoal.engine.model.Stage;
 import shoal.engine.prefix.KvPageCopyEndpoints;
 import shoal.engine.prefix.SharedStage;
-import shoal.codec.gguf.TensorInfo;
 
 /**
  * Bounds what a stage asks of a device by what llama.cpp v0.9.0 asks. For a prompt of 1,024 tokens that is two passes and two graphs in a

@@ -19,14 +19,14 @@ import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.SplitKernels;
 import shoal.bridge.kernel.scalar.ScalarProvider;
+import shoal.codec.base.LayerRange;
+import shoal.codec.gguf.GgmlType;
+import shoal.engine.arch.Architectures;
 import shoal.engine.make.Recipe;
 import shoal.engine.make.SparseSource;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.base.LayerRange;
-import shoal.codec.gguf.GgmlType;
 
 /** Models of real sizes on cards of real sizes. */
 @Tag("deep")

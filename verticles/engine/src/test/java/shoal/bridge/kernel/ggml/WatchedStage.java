@@ -10,6 +10,8 @@ import java.util.stream.IntStream;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.StageBatch;
+import shoal.codec.base.LayerRange;
+import shoal.engine.arch.Architectures;
 import shoal.engine.make.FileType;
 import shoal.engine.make.RandomSource;
 import shoal.engine.make.Recipe;
@@ -17,8 +19,6 @@ import shoal.engine.model.Batch;
 import shoal.engine.model.ModelConfig;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
-import shoal.engine.arch.Architectures;
-import shoal.codec.base.LayerRange;
 
 /** A tiny model with a long context, and the calls that reach its device. */
 final class WatchedStage implements AutoCloseable {

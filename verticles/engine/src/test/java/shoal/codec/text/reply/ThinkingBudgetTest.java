@@ -19,11 +19,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
-import shoal.engine.sampling.Sampler;
-import shoal.engine.sampling.TokenHistory;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.ThinkingBudget;
+import shoal.engine.sampling.Sampler;
+import shoal.engine.sampling.TokenHistory;
 
 /** A model that would think for ever is stopped at its budget in each published template, and then answers. */
 @Tag("parsers")

@@ -1,7 +1,5 @@
 package shoal.verticles.machine.client;
 
-import shoal.codec.wire.MembershipFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
@@ -12,10 +10,11 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.MembershipFrame;
+import shoal.codec.wire.StreamKind;
 import shoal.core.member.InvitationCode;
 import shoal.core.member.Member;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.StreamKind;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;

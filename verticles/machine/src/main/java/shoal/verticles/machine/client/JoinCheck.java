@@ -1,7 +1,5 @@
 package shoal.verticles.machine.client;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.io.IOException;
@@ -12,6 +10,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -109,7 +108,8 @@ public final class JoinCheck {
         int port = profile.cluster().busPort();
         try (var listener = new ServerSocket(port, 1, own.bind())) {
             var address = new Endpoint(OwnAddresses.text(own.told()), listener.getLocalPort());
-            ConnectionFrame.DialedBack answer = BusReach.askToDial(peer, address).await();
+            ConnectionFrame.DialedBack answer =
+                    BusReach.askToDial(peer, address).await();
             boolean needed = !peer.info().takes(StreamKind.COMMAND); // else the two turn to QUIC
             report("event bus, in", address, "the bootstrap", answer.failure(), BusReach.remedy("here"), needed);
             dialOut("event bus, out", answer.bus(), BusReach.remedy("there"), needed);

@@ -1,7 +1,5 @@
 package shoal.verticles.machine.settings;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
@@ -12,6 +10,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;

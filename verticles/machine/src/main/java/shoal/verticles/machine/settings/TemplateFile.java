@@ -4,9 +4,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
+import shoal.codec.base.MalformedException;
 import shoal.codec.text.ChatTemplate;
 import shoal.codec.text.jinja.TemplateException;
-import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.TextFile;
 

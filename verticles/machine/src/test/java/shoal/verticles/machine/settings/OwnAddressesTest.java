@@ -1,7 +1,5 @@
 package shoal.verticles.machine.settings;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -18,6 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.Introduction;
 import shoal.codec.wire.PeerInfo;
 import shoal.codec.wire.Right;

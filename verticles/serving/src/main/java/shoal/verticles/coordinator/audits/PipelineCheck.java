@@ -1,13 +1,13 @@
 package shoal.verticles.coordinator.audits;
 
-import shoal.codec.wire.StageEntry;
-
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
-import shoal.engine.generate.Recomputation;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.StageEntry;
 import shoal.core.audit.AuditMessage;
 import shoal.core.audit.Choosing;
 import shoal.core.audit.Claim;
@@ -15,11 +15,10 @@ import shoal.core.audit.Contradiction;
 import shoal.core.audit.HashChain;
 import shoal.core.audit.SignedClaim;
 import shoal.core.audit.StageSetup;
-import shoal.codec.base.Hash256;
-import shoal.codec.base.NodeId;
 import shoal.core.serving.CheckOutcome;
 import shoal.core.serving.EngineEffect;
 import shoal.core.serving.Pipeline;
+import shoal.engine.generate.Recomputation;
 import shoal.verticles.coordinator.model.ServedModel;
 
 /** The checkpoints of one generation through one pipeline: all stages sign, their claims are compared, and some are audited. */

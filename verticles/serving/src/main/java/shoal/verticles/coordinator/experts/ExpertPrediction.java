@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.experts;
 
-import shoal.codec.wire.ExpertFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
@@ -24,13 +22,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.codec.text.Tokenizer;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.command.CommandException;
-import shoal.core.expert.ExpertCluster;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertUse;
+import shoal.codec.text.Tokenizer;
+import shoal.codec.wire.ExpertFrame;
+import shoal.core.expert.ExpertCluster;
 import shoal.core.expert.Gatekeeper;
 import shoal.core.expert.GatekeeperFile;
 import shoal.core.expert.GatekeeperTraining;

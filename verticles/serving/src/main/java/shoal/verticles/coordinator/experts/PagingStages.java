@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.experts;
 
-import shoal.codec.wire.ExpertFrame;
-
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -17,6 +15,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.expert.ExpertCounts;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertUse;
+import shoal.codec.wire.ExpertFrame;
 import shoal.core.serving.Engine;
 import shoal.core.serving.Pipeline;
 import shoal.verticles.coordinator.nodes.CoordinatorStageStreams;
@@ -104,6 +103,7 @@ public final class PagingStages {
 
     private void send(Pipeline through, int stage, List<ExpertId> experts, long finished) {
         long engine = Objects.requireNonNull(last).pipeline();
-        streams.offer(through.node(stage), new ExpertFrame.ExpertWish(engine, through.epoch(), stage, experts, finished));
+        streams.offer(
+                through.node(stage), new ExpertFrame.ExpertWish(engine, through.epoch(), stage, experts, finished));
     }
 }

@@ -14,11 +14,11 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
-import shoal.core.group.Distances;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupMessage;
-import shoal.core.group.LinkRates;
 import shoal.codec.wire.StreamKind;
+import shoal.core.group.Distances;
+import shoal.core.group.LinkRates;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.peer.PeerNetwork;
 

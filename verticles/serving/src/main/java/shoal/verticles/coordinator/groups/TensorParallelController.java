@@ -22,13 +22,13 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.group.Assignment;
-import shoal.codec.group.RowShares;
 import shoal.codec.group.Division;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
-import shoal.core.placement.PlacementPlanner;
+import shoal.codec.group.RowShares;
 import shoal.codec.wire.StreamKind;
+import shoal.core.placement.PlacementPlanner;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.peer.PeerNetwork;
 
@@ -201,7 +201,8 @@ public final class TensorParallelController {
                                         + Math.round(100.0
                                                 * Division.asPlanned(group.deal())
                                                         .share(rank)
-                                                / RowShares.WHOLE) + " %)")
+                                                / RowShares.WHOLE)
+                                        + " %)")
                                 .collect(Collectors.joining(", ")),
                         switch (group.serves()) {
                             case ALL -> "";

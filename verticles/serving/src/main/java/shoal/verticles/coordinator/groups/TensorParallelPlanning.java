@@ -19,15 +19,15 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.group.Assignment;
+import shoal.codec.group.GroupMessage;
+import shoal.codec.metainfo.ModelManifest;
 import shoal.core.group.ChoiceReport;
 import shoal.core.group.Distances;
 import shoal.core.group.GroupExperience;
-import shoal.codec.group.GroupMessage;
 import shoal.core.group.GroupPlan;
 import shoal.core.group.GroupPlan.StageGroup;
 import shoal.core.group.GroupPlanner;
 import shoal.core.group.GroupQuestion;
-import shoal.codec.metainfo.ModelManifest;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.NodeSpeeds;
 import shoal.core.placement.PlacementPlanner;
@@ -270,8 +270,8 @@ public final class TensorParallelPlanning {
         return present.stream()
                 .map(TensorParallelController.Formed::group)
                 .filter(group -> group.layers().equals(layers) && group.leader().equals(leader))
-                .map(group ->
-                        new StageGroup(group.members().stream().map(Contact::id).toList(), group.deal(), group.serves()))
+                .map(group -> new StageGroup(
+                        group.members().stream().map(Contact::id).toList(), group.deal(), group.serves()))
                 .findFirst();
     }
 

@@ -8,11 +8,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.LongSupplier;
-import shoal.core.audit.Claim;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.Assignment;
 import shoal.codec.group.GroupMessage;
+import shoal.core.audit.Claim;
 
 /**
  * Remembers which groups were ordered, and decides from that what a stage's word is worth: whether its claims may name helpers, and whether

@@ -9,8 +9,8 @@ import java.util.Map;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.vision.Picture;
 import shoal.codec.command.CommandException;
+import shoal.engine.vision.Picture;
 
 /**
  * A cache of images' embeddings, within a budget of memory. Those of running requests stay, since a stage that takes over needs them again.

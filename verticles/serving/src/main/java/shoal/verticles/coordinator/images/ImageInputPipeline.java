@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.images;
 
-import shoal.codec.wire.EmbeddingFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
@@ -15,14 +13,15 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.NodeId;
+import shoal.codec.wire.EmbeddingFrame;
+import shoal.core.serving.ImageRows;
+import shoal.core.serving.Users;
 import shoal.engine.vision.Picture;
 import shoal.engine.vision.PictureFeed;
 import shoal.engine.vision.PicturePrompt;
 import shoal.engine.vision.Pixels;
 import shoal.engine.vision.ProjectorConfig;
-import shoal.codec.base.NodeId;
-import shoal.core.serving.ImageRows;
-import shoal.core.serving.Users;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ServedModel;

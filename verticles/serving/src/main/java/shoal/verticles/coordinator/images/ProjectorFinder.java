@@ -1,9 +1,5 @@
 package shoal.verticles.coordinator.images;
 
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.Duration;
@@ -17,15 +13,17 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.MalformedException;
+import shoal.codec.command.CommandException;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.PieceFrame;
+import shoal.codec.wire.StreamKind;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Presence;
 import shoal.engine.vision.ProjectorConfig;
 import shoal.engine.vision.ProjectorNames;
-import shoal.codec.base.Hash256;
-import shoal.codec.base.MalformedException;
-import shoal.codec.command.CommandException;
-import shoal.codec.wire.Frame;
-import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;

@@ -1,9 +1,5 @@
 package shoal.verticles.coordinator.images;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.EmbeddingFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -15,12 +11,14 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
-import shoal.core.serving.Coordinator;
-import shoal.core.serving.Engine;
-import shoal.core.serving.Pipeline;
+import shoal.codec.wire.ConnectionFrame;
+import shoal.codec.wire.EmbeddingFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
+import shoal.core.serving.Coordinator;
+import shoal.core.serving.Engine;
+import shoal.core.serving.Pipeline;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;
@@ -44,7 +42,8 @@ final class RemoteImageEncoding {
     private int idleChecks;
     private long advancedNanos;
 
-    RemoteImageEncoding(PeerNetwork endpoint, CoordinatorDriver driver, EmbeddingFrame.EncodePicture image, int values) {
+    RemoteImageEncoding(
+            PeerNetwork endpoint, CoordinatorDriver driver, EmbeddingFrame.EncodePicture image, int values) {
         this.endpoint = endpoint;
         this.driver = driver;
         this.image = image;

@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.model;
 
-import shoal.core.scheduling.SchedulerEffect;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,24 +8,25 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.generate.LocalGenerator;
-import shoal.engine.generate.ModelDrafter;
-import shoal.engine.generate.DraftModels;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
+import shoal.codec.command.CommandException;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.text.Tokenizer;
+import shoal.codec.wire.Sampling;
+import shoal.core.draft.DraftPolicy;
+import shoal.core.scheduling.Scheduler;
+import shoal.core.scheduling.SchedulerEffect;
+import shoal.core.serving.EngineEffect;
+import shoal.engine.generate.DraftModels;
+import shoal.engine.generate.LocalGenerator;
+import shoal.engine.generate.ModelDrafter;
 import shoal.engine.model.CacheSetting;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.StageSettings;
 import shoal.engine.sampling.TokenHistory;
-import shoal.codec.text.Tokenizer;
-import shoal.codec.command.CommandException;
-import shoal.core.draft.DraftPolicy;
-import shoal.codec.gguf.Gguf;
-import shoal.core.scheduling.Scheduler;
-import shoal.core.serving.EngineEffect;
-import shoal.codec.wire.Sampling;
 import shoal.verticles.config.Profile;
 
 /** A small model that drafts for a coordinator. It owns file and kernels. One thread at a time, and all methods block. */

@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.model;
 
-import shoal.codec.wire.FileEntry;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.nio.file.Path;
@@ -13,13 +11,14 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.engine.generate.DraftModels;
 import shoal.bridge.kernel.KernelSettings;
+import shoal.codec.base.Hash256;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.Urgency;
+import shoal.core.draft.SiblingSize;
+import shoal.engine.generate.DraftModels;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Presence;
-import shoal.codec.base.Hash256;
-import shoal.core.draft.SiblingSize;
-import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;

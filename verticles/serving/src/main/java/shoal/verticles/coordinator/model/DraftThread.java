@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.model;
 
-import shoal.core.scheduling.SchedulerEffect;
-
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,11 +12,12 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.engine.generate.DraftAnswers;
-import shoal.engine.sampling.TokenHistory;
 import shoal.codec.text.Tokenizer;
 import shoal.core.draft.Proposal;
+import shoal.core.scheduling.SchedulerEffect;
 import shoal.core.serving.EngineEffect;
+import shoal.engine.generate.DraftAnswers;
+import shoal.engine.sampling.TokenHistory;
 
 /** Answers the scheduler's questions for drafts, away from the event loop. It owns the draft model, and has a thread only while it is asked. */
 public final class DraftThread implements AutoCloseable {

@@ -5,14 +5,14 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.model.ModelConfig;
-import shoal.engine.model.Pooling;
-import shoal.engine.arch.Architectures;
-import shoal.codec.text.EmbeddingEncoder;
-import shoal.codec.text.Tokenizer;
 import shoal.codec.command.CommandException;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.text.EmbeddingEncoder;
+import shoal.codec.text.Tokenizer;
 import shoal.codec.wire.TextBatchHead;
+import shoal.engine.arch.Architectures;
+import shoal.engine.model.ModelConfig;
+import shoal.engine.model.Pooling;
 import shoal.verticles.bus.JobMessage;
 
 /** Tokenizes the inputs of a request for an embedding model or a reranker. */

@@ -3,14 +3,14 @@ package shoal.verticles.coordinator.model;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Function;
-import shoal.engine.generate.ContextMemory;
 import shoal.bridge.kernel.CacheType;
-import shoal.engine.model.CacheSetting;
-import shoal.engine.model.ModelLayout;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.core.placement.CutCosts;
+import shoal.engine.generate.ContextMemory;
+import shoal.engine.model.CacheSetting;
+import shoal.engine.model.ModelLayout;
 
 /**
  * Chooses one model's KV cache for all nodes whose {@code compute.cache} is auto (docs/adr/0075). Any machine may take an answer over, so

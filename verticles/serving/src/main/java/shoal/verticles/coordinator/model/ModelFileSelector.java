@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.model;
 
-import shoal.codec.wire.FileEntry;
-
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -10,9 +8,10 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.vision.ProjectorNames;
 import shoal.codec.command.CommandException;
 import shoal.codec.gguf.SplitSet;
+import shoal.codec.wire.FileEntry;
+import shoal.engine.vision.ProjectorNames;
 import shoal.verticles.store.GgufListing;
 
 /** Picks the model that {@code coordinator.model} means among the files that a bootstrap seeds. */
@@ -57,8 +56,7 @@ public final class ModelFileSelector {
                     .toList();
         }
         if (found.size() > 1) {
-            boolean namesakes =
-                    found.stream().map(FileEntry::name).distinct().count() < found.size();
+            boolean namesakes = found.stream().map(FileEntry::name).distinct().count() < found.size();
             throw new CommandException("the bootstrap seeds several models: "
                     + found.stream()
                             .map(file -> namesakes

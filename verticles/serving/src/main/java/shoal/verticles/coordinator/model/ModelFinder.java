@@ -1,9 +1,5 @@
 package shoal.verticles.coordinator.model;
 
-import shoal.codec.wire.FileEntry;
-
-import shoal.codec.wire.PieceFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.Duration;
@@ -20,8 +16,10 @@ import shoal.codec.command.CommandException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
+import shoal.codec.wire.PieceFrame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.BusAddresses;
@@ -182,8 +180,7 @@ public final class ModelFinder {
                         .compose(paths -> vertx.executeBlocking(() -> isCut
                                 ? ServedModel.cut(
                                         fetched.path(),
-                                        new FileEntry(
-                                                file.infoHash(), fetched.piecesRoot(), file.name(), file.size()),
+                                        new FileEntry(file.infoHash(), fetched.piecesRoot(), file.name(), file.size()),
                                         overlays,
                                         paths,
                                         stages,

@@ -1,8 +1,7 @@
 package shoal.verticles.coordinator.model;
 
-import shoal.codec.wire.FileEntry;
-
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Overlays;
 
 /**

@@ -11,11 +11,11 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.model.CacheSetting;
-import shoal.engine.model.StageArithmetic;
 import shoal.codec.base.Arithmetic;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.engine.model.CacheSetting;
+import shoal.engine.model.StageArithmetic;
 
 /**
  * The {@link Arithmetic} with which each node would compute one model, by its reports. A stage names its own only when it takes a task, and

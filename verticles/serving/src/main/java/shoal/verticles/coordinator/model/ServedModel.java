@@ -1,9 +1,5 @@
 package shoal.verticles.coordinator.model;
 
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.FileEntry;
-
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -13,33 +9,12 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.generate.RecommendedSampling;
-import shoal.engine.model.Corrections;
-import shoal.engine.model.ModelConfig;
-import shoal.engine.model.ModelFile;
-import shoal.engine.model.ModelLayout;
-import shoal.engine.model.OverlaidModel;
-import shoal.engine.model.Presence;
-import shoal.engine.model.StageArithmetic;
-import shoal.engine.arch.Architectures;
-import shoal.engine.sampling.Sampler;
-import shoal.codec.text.ChatTemplate;
-import shoal.codec.text.FillInTheMiddle;
-import shoal.codec.text.PictureMarks;
-import shoal.codec.text.Tokenizer;
-import shoal.codec.text.Tokenizers;
-import shoal.codec.text.grammar.Grammar;
-import shoal.codec.text.jinja.TemplateException;
-import shoal.codec.text.reply.ChatFormat;
-import shoal.codec.text.reply.ReplyDecoder;
-import shoal.engine.vision.PictureInput;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
-import shoal.core.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerLoop;
 import shoal.codec.gguf.LayerWeights;
@@ -49,14 +24,37 @@ import shoal.codec.gguf.SplitSet;
 import shoal.codec.gguf.VocabularyFile;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.ModelManifest;
-import shoal.core.models.ModelFacts;
+import shoal.codec.text.ChatTemplate;
+import shoal.codec.text.FillInTheMiddle;
+import shoal.codec.text.PictureMarks;
+import shoal.codec.text.Tokenizer;
+import shoal.codec.text.Tokenizers;
+import shoal.codec.text.grammar.Grammar;
+import shoal.codec.text.jinja.TemplateException;
+import shoal.codec.text.reply.ChatFormat;
+import shoal.codec.text.reply.ReplyDecoder;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ChosenToken;
+import shoal.codec.wire.FileEntry;
+import shoal.codec.wire.JournalFrame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
+import shoal.core.expert.ExpertSlots;
+import shoal.core.models.ModelFacts;
+import shoal.engine.arch.Architectures;
+import shoal.engine.generate.RecommendedSampling;
+import shoal.engine.model.Corrections;
+import shoal.engine.model.ModelConfig;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.ModelLayout;
+import shoal.engine.model.OverlaidModel;
+import shoal.engine.model.Presence;
+import shoal.engine.model.StageArithmetic;
+import shoal.engine.sampling.Sampler;
+import shoal.engine.vision.PictureInput;
 import shoal.verticles.bus.JobMessage;
 
 /**
@@ -91,8 +89,7 @@ public record ServedModel(
         }
 
         long sizeWithOverlays() {
-            return size
-                    + overlays.all().stream().mapToLong(FileEntry::size).sum();
+            return size + overlays.all().stream().mapToLong(FileEntry::size).sum();
         }
 
         ModelManifest manifest(SplitPlan plan) {
@@ -136,13 +133,7 @@ public record ServedModel(
     public static ServedModel cut(
             Path file, String name, Hash256 piecesRoot, InfoHash infoHash, int stages, ModelPreset preset)
             throws IOException {
-        return cut(
-                file,
-                new FileEntry(infoHash.hash(), piecesRoot, name, 0),
-                Overlays.NONE,
-                List.of(),
-                stages,
-                preset);
+        return cut(file, new FileEntry(infoHash.hash(), piecesRoot, name, 0), Overlays.NONE, List.of(), stages, preset);
     }
 
     /** Opens a model's file of which the header is here; of a set, all parts must be. */
@@ -154,12 +145,7 @@ public record ServedModel(
 
     /** @param overlayFiles where the overlays lie */
     static ServedModel cut(
-            Path file,
-            FileEntry weights,
-            Overlays overlays,
-            List<Path> overlayFiles,
-            int stages,
-            ModelPreset preset)
+            Path file, FileEntry weights, Overlays overlays, List<Path> overlayFiles, int stages, ModelPreset preset)
             throws IOException {
         try (ModelFile whole = openHeader(file)) {
             Gguf header = OverlaidModel.of(whole, overlayFiles).header();

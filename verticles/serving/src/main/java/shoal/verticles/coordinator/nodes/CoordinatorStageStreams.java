@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.nodes;
 
-import shoal.codec.wire.BatchFrame;
-
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.HashMap;
@@ -16,13 +14,14 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
-import shoal.core.serving.EngineEffect;
-import shoal.core.serving.EngineInput;
-import shoal.core.serving.Pipeline;
+import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FromStage;
 import shoal.codec.wire.StreamKind;
+import shoal.core.serving.EngineEffect;
+import shoal.core.serving.EngineInput;
+import shoal.core.serving.Pipeline;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;

@@ -1,9 +1,5 @@
 package shoal.verticles.coordinator.nodes;
 
-import shoal.codec.wire.ConnectionFrame;
-
-import shoal.codec.wire.LivenessFrame;
-
 import io.vertx.core.Vertx;
 import io.vertx.core.net.NetClient;
 import io.vertx.core.net.NetClientOptions;
@@ -19,11 +15,13 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
-import shoal.core.failover.Liveness;
 import shoal.codec.wire.Availability;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.LivenessFrame;
 import shoal.codec.wire.StreamKind;
+import shoal.core.failover.Liveness;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.DialFailure;
 import shoal.verticles.peer.FrameStream;

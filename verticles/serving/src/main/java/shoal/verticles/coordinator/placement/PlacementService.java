@@ -22,7 +22,6 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.engine.generate.ContextMemory;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
@@ -34,8 +33,8 @@ import shoal.codec.expert.ExpertShare;
 import shoal.codec.gguf.LayerLoop;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.metainfo.ModelManifest;
-import shoal.core.placement.CutCosts;
 import shoal.core.placement.ContextFitting;
+import shoal.core.placement.CutCosts;
 import shoal.core.placement.LikeSpeeds;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.LoadForecast;
@@ -45,6 +44,7 @@ import shoal.core.placement.MixturePlanner;
 import shoal.core.placement.ModelParts;
 import shoal.core.placement.NodeSpeeds;
 import shoal.core.placement.Offloading;
+import shoal.core.placement.PipelineRoute;
 import shoal.core.placement.Placement;
 import shoal.core.placement.PlacementPlan;
 import shoal.core.placement.PlacementPlanner;
@@ -54,8 +54,8 @@ import shoal.core.placement.PlanReport;
 import shoal.core.placement.Privacy;
 import shoal.core.placement.Situation;
 import shoal.core.placement.SpeedWindow;
-import shoal.core.placement.PipelineRoute;
 import shoal.core.serving.Coordinator;
+import shoal.engine.generate.ContextMemory;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
@@ -165,7 +165,11 @@ public final class PlacementService {
 
     /** Looks for a plan that is worth moving to. Fails as {@link #plan} does. */
     public Future<Improvement> improve(
-            ServedModel model, Collection<Result.Capabilities> nodes, PipelineRoute now, int sequences, Situation situation) {
+            ServedModel model,
+            Collection<Result.Capabilities> nodes,
+            PipelineRoute now,
+            int sequences,
+            Situation situation) {
         return consult(model, nodes, now, sequences, policy -> {
             long began = System.nanoTime();
             return new Improvement(policy.improve(now, situation), System.nanoTime() - began);
@@ -221,7 +225,8 @@ public final class PlacementService {
             Map<NodeId, LikeSpeeds.Settled> speeds = speeds(model, all);
             return search(model, all, () -> {
                 PlacementPolicy policy = policy(model, all, speeds, links, sequences, needed);
-                ContextFitting.Fit fit = policy.place(keep ? Occasion.FAILOVER : explain ? Occasion.IDEAL : Occasion.FIRST);
+                ContextFitting.Fit fit =
+                        policy.place(keep ? Occasion.FAILOVER : explain ? Occasion.IDEAL : Occasion.FIRST);
                 PlacementPlan plan = explain ? ContextFitting.explained(fit) : fit.plan();
                 return planned(model, policy, new ContextFitting.Fit(fit.cut(), plan, fit.mixture()));
             });

@@ -17,8 +17,8 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.metainfo.ModelManifest;
-import shoal.core.placement.ShardHolders;
 import shoal.core.placement.PlacementEffect;
+import shoal.core.placement.ShardHolders;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.LifecycleMessage;
@@ -117,8 +117,8 @@ public final class ShardLoadClient {
         List<NodeId> neighbours = wish.neighbours();
         return neighbours == null
                 ? loaded
-                : loaded.compose(
-                                _ -> standBy(model, new PlacementEffect.Introduce(node, shard, wish.layers(), neighbours)))
+                : loaded.compose(_ ->
+                                standBy(model, new PlacementEffect.Introduce(node, shard, wish.layers(), neighbours)))
                         .compose(_ -> members.update(node)) // Auditors are chosen by what they have loaded.
                         .onSuccess(_ -> LOG.info("{} stands by for layers {}", node.toShortHex(), wish.layers()));
     }

@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.prefixes;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -12,15 +10,16 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.NodeId;
-import shoal.core.prefix.KvMessage;
-import shoal.core.prefix.PrefixMessage;
-import shoal.core.serving.EngineEffect;
-import shoal.core.serving.EngineInput;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
+import shoal.core.prefix.KvMessage;
+import shoal.core.prefix.PrefixMessage;
+import shoal.core.serving.EngineEffect;
+import shoal.core.serving.EngineInput;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.FrameStream;

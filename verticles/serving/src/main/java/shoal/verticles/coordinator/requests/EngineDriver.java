@@ -1,9 +1,5 @@
 package shoal.verticles.coordinator.requests;
 
-import shoal.core.scheduling.SchedulerInput;
-
-import shoal.codec.wire.ExpertFrame;
-
 import io.vertx.core.Future;
 import java.security.SecureRandom;
 import java.util.HashMap;
@@ -15,14 +11,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ExpertFrame;
 import shoal.core.draft.Proposal;
+import shoal.core.scheduling.SchedulerInput;
 import shoal.core.serving.CheckOutcome;
 import shoal.core.serving.Engine;
 import shoal.core.serving.EngineEffect;
 import shoal.core.serving.EngineInput;
 import shoal.core.serving.Request;
 import shoal.core.serving.RequestEvent;
-import shoal.codec.wire.ErrorCode;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.experts.ExpertPrediction;
 import shoal.verticles.coordinator.model.DraftThread;

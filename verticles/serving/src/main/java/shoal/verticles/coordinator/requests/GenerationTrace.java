@@ -1,21 +1,19 @@
 package shoal.verticles.coordinator.requests;
 
-import shoal.codec.wire.BatchFrame;
-
-import shoal.codec.wire.StopReason;
-
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.BatchFrame;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Provenance;
+import shoal.codec.wire.StopReason;
+import shoal.codec.wire.TraceContext;
 import shoal.core.serving.Engine;
 import shoal.core.serving.Pipeline;
 import shoal.core.serving.Request;
 import shoal.core.serving.RequestEvent;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Provenance;
-import shoal.codec.wire.TraceContext;
 import shoal.verticles.coordinator.nodes.CoordinatorStageStreams;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.trace.Span;

@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.requests;
 
-import shoal.codec.wire.StopReason;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.util.List;
@@ -10,19 +8,20 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.command.CommandException;
 import shoal.codec.text.Tokenizer;
 import shoal.codec.text.reply.ReplyDecoder;
 import shoal.codec.text.reply.ReplyEvent;
-import shoal.core.audit.Receipt;
-import shoal.codec.command.CommandException;
-import shoal.core.serving.EngineInput;
-import shoal.core.serving.Pipeline;
-import shoal.core.serving.RequestEvent;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
+import shoal.codec.wire.StopReason;
 import shoal.codec.wire.TokenLogprob;
+import shoal.core.audit.Receipt;
+import shoal.core.serving.EngineInput;
+import shoal.core.serving.Pipeline;
+import shoal.core.serving.RequestEvent;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.bus.ResponseTiming;
 import shoal.verticles.coordinator.audits.Audits;

@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.requests;
 
-import shoal.codec.wire.GenerationFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -17,21 +15,22 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.text.reply.ReplyDecoder;
-import shoal.codec.text.reply.ReplyEvent;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
-import shoal.core.serving.Request;
-import shoal.core.serving.RequestFeature;
+import shoal.codec.text.reply.ReplyDecoder;
+import shoal.codec.text.reply.ReplyEvent;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.StreamKind;
+import shoal.core.serving.Request;
+import shoal.core.serving.RequestFeature;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
@@ -163,15 +162,18 @@ public record PlainPromptHandler(
                     case GenerationFrame.Generate wish -> generate(wish);
                     case GenerationFrame.AskState _ -> reply(driver.onDuty());
                     case GenerationFrame.AskWaiting() ->
-                        reply(new GenerationFrame.Waiting(Bounds.abridge(waitingReason.get(), Frame.MAX_TEXT_BYTES / 3)));
+                        reply(new GenerationFrame.Waiting(
+                                Bounds.abridge(waitingReason.get(), Frame.MAX_TEXT_BYTES / 3)));
                     case GenerationFrame.AskSampling() ->
-                        reply(new GenerationFrame.SamplingDefaults(driver.serving().recommended()));
+                        reply(new GenerationFrame.SamplingDefaults(
+                                driver.serving().recommended()));
                     case GenerationFrame.AskPlan(int sequences) ->
                         bus.ask(
                                         BusAddresses.PLAN,
                                         new StatusMessage.AskPlan(
                                                 sequences == GenerationFrame.AskPlan.AS_CONFIGURED ? null : sequences))
-                                .map(told -> new GenerationFrame.Plan(JsonMapper.shared().writeValueAsString(told.report())))
+                                .map(told -> new GenerationFrame.Plan(
+                                        JsonMapper.shared().writeValueAsString(told.report())))
                                 .onSuccess(this::reply)
                                 .onFailure(failure -> refuse(ErrorCode.NOT_READY, failure));
                     default ->
@@ -218,8 +220,8 @@ public record PlainPromptHandler(
                                 response);
                         stream.onClose(() -> engine.cancel(response.request()));
                         response.accepted()
-                                .onSuccess(
-                                        through -> stream.send(new GenerationFrame.GenerationStarted(prompt, through.entries())))
+                                .onSuccess(through ->
+                                        stream.send(new GenerationFrame.GenerationStarted(prompt, through.entries())))
                                 .onFailure(failure -> refuse(CommandException.codeOf(failure), failure));
                     });
         }

@@ -1,24 +1,23 @@
 package shoal.verticles.coordinator.requests;
 
-import shoal.codec.wire.JournalFrame;
-
 import java.nio.charset.StandardCharsets;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.MalformedException;
+import shoal.codec.base.PictureSpan;
+import shoal.codec.command.CommandException;
 import shoal.codec.text.reply.ChatFormat;
 import shoal.codec.text.reply.Continuation;
 import shoal.codec.text.reply.ReplyDecoder;
 import shoal.codec.text.reply.ToolSignatures;
-import shoal.codec.base.MalformedException;
-import shoal.codec.base.PictureSpan;
-import shoal.codec.command.CommandException;
-import shoal.core.serving.Request;
-import shoal.core.serving.RequestFeature;
+import shoal.codec.wire.JournalFrame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.ThinkingBudget;
+import shoal.core.serving.Request;
+import shoal.core.serving.RequestFeature;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.coordinator.images.ImageChat;
 import shoal.verticles.coordinator.model.ServedModel;

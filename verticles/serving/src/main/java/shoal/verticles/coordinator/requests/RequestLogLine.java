@@ -3,11 +3,11 @@ package shoal.verticles.coordinator.requests;
 import java.util.Locale;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.wire.ErrorCode;
 import shoal.core.serving.Pipeline;
 import shoal.core.serving.Request;
 import shoal.core.serving.RequestEvent;
 import shoal.core.serving.Users;
-import shoal.codec.wire.ErrorCode;
 
 /** The log's line for one request: its user, machines, counts and times, and never its text. */
 final class RequestLogLine {

@@ -1,9 +1,5 @@
 package shoal.verticles.coordinator.requests;
 
-import shoal.codec.wire.JournalFrame;
-
-import shoal.codec.wire.GenerationFrame;
-
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -23,9 +19,14 @@ import shoal.codec.base.NodeId;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.GenerationFrame;
+import shoal.codec.wire.JournalFrame;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Progress;
+import shoal.core.failover.Journal;
 import shoal.core.models.ModelList;
 import shoal.core.models.PromptProgress;
-import shoal.core.failover.Journal;
 import shoal.core.scheduling.Scheduler;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.Engine;
@@ -33,9 +34,6 @@ import shoal.core.serving.EngineInput;
 import shoal.core.serving.Request;
 import shoal.core.serving.RequestEvent;
 import shoal.core.serving.Users;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.ModelPreset;
-import shoal.codec.wire.Progress;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;

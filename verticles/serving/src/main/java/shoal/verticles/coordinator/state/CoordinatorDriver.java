@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.state;
 
-import shoal.codec.wire.GenerationFrame;
-
 import io.vertx.core.Context;
 import io.vertx.core.Vertx;
 import java.util.Locale;
@@ -12,8 +10,12 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.CommandException;
-import shoal.core.placement.MemoryAccount;
+import shoal.codec.wire.CoordinatorState;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.GenerationFrame;
 import shoal.core.failover.LeaderElection;
+import shoal.core.placement.MemoryAccount;
 import shoal.core.placement.PlacementInput;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.CoordinatorEffect;
@@ -21,9 +23,6 @@ import shoal.core.serving.CoordinatorInput;
 import shoal.core.serving.Engine;
 import shoal.core.serving.EngineInput;
 import shoal.core.serving.Pipeline;
-import shoal.codec.wire.CoordinatorState;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.driver.StateMachineDriver;
@@ -136,7 +135,8 @@ public final class CoordinatorDriver {
     }
 
     public GenerationFrame.StateReport onDuty() {
-        CoordinatorState duty = machine == null ? CoordinatorState.NOT_READY : machine.duty(StateMachineDriver.nowNanos());
+        CoordinatorState duty =
+                machine == null ? CoordinatorState.NOT_READY : machine.duty(StateMachineDriver.nowNanos());
         String awaited = machine == null ? "" : machine.awaited();
         String reason = duty == CoordinatorState.SERVING || !awaited.isEmpty() ? awaited : whyNotReady();
         return new GenerationFrame.StateReport(

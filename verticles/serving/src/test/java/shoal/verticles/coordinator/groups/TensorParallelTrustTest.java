@@ -9,15 +9,15 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import shoal.core.audit.Claim;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.Assignment;
-import shoal.codec.group.RowShares;
 import shoal.codec.group.GroupMessage.Report;
+import shoal.codec.group.RowShares;
+import shoal.core.audit.Claim;
 
 class TensorParallelTrustTest {
     private static final NodeId LEADER = id(1);

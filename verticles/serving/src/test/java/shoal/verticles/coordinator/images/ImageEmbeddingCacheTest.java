@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
+import shoal.codec.base.Hash256;
 import shoal.engine.vision.Picture;
 import shoal.engine.vision.TokenGrid;
-import shoal.codec.base.Hash256;
 
 final class ImageEmbeddingCacheTest {
     @Test

@@ -6,9 +6,9 @@ import static shoal.codec.wire.ActivationType.F32;
 
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
+import shoal.engine.arch.Architectures;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.ModelLayout;
-import shoal.engine.arch.Architectures;
 import shoal.verticles.TinyModels;
 
 class EncodingTest {

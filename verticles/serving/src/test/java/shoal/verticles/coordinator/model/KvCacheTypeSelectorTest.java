@@ -9,12 +9,12 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
-import shoal.engine.generate.ContextMemory;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.InfoHash;
-import shoal.core.placement.CutCosts;
 import shoal.codec.wire.ModelPreset;
+import shoal.core.placement.CutCosts;
+import shoal.engine.generate.ContextMemory;
 
 class KvCacheTypeSelectorTest {
     @Test

@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.model;
 
-import shoal.codec.wire.FileEntry;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -13,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.CommandException;
+import shoal.codec.wire.FileEntry;
 
 class ModelFileSelectorTest {
     private static final String FIRST = "m-00001-of-00002.gguf";

@@ -8,10 +8,10 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.base.LayerRange;
+import shoal.engine.arch.Architectures;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.ModelLayout;
-import shoal.engine.arch.Architectures;
-import shoal.codec.base.LayerRange;
 import shoal.verticles.TinyModels;
 
 /** Which layers of each family may go to strangers. */

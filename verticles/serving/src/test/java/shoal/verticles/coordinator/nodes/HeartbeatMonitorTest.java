@@ -1,7 +1,5 @@
 package shoal.verticles.coordinator.nodes;
 
-import shoal.codec.wire.LivenessFrame;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -25,11 +23,14 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
-import shoal.core.failover.Liveness;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.LivenessFrame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
+import shoal.core.failover.Liveness;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.UdpPath;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.LifecycleMessage;
@@ -38,8 +39,6 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.guard.HeartbeatVerticle;
 import shoal.verticles.identity.Identity;
-import shoal.testkit.lab.Conditions;
-import shoal.testkit.lab.UdpPath;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 

@@ -1,7 +1,5 @@
 package shoal.verticles.torrent.webrtc;
 
-import shoal.codec.wire.ConnectionFrame;
-
 import io.vertx.core.Future;
 import java.nio.ByteBuffer;
 import java.util.Base64;
@@ -11,8 +9,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.core.prefix.PrefillMessage;
+import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.Frame;
+import shoal.core.prefix.PrefillMessage;
 import shoal.verticles.peer.FrameStream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;

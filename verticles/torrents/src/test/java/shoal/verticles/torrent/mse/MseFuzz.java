@@ -6,9 +6,9 @@ import java.util.stream.Stream;
 import javax.crypto.Cipher;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash160;
+import shoal.codec.wire.Frame;
 import shoal.core.bittorrent.PeerEncoder;
 import shoal.core.bittorrent.PeerMessage;
-import shoal.codec.wire.Frame;
 import shoal.verticles.fuzz.Fuzzed;
 import shoal.verticles.torrent.MemoryStream;
 
