@@ -5,7 +5,6 @@ import shoal.codec.wire.ErrorCode;
 
 /** A command or its reply, with its sender and id. */
 public sealed interface Envelope {
-    int MAX_ID_BYTES = 128;
 
     /**
      * Asks, or tells all.

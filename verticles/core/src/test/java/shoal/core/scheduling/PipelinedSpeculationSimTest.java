@@ -192,7 +192,6 @@ class PipelinedSpeculationSimTest {
     /** Three fast stages take 30 ms a token together. A 70B model's activation takes 13 ms at 20 Mbit/s, and 2.6 ms at 100. */
     @ParameterizedTest
     @CsvSource({
-        "13000, false, 1, 0.3, 0.97",
         "13000, 1, 0.5, 0.97",
         "13000, 3, 0.5, 0.97",
         "13000, 1, 0.97, 2",
