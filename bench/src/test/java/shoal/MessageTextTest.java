@@ -32,9 +32,8 @@ class MessageTextTest {
     private static final String SEARCH =
             "\\s*\\.(?:(?:contains|startsWith|endsWith|matches|indexOf)\\((?!\"\\.\"\\))|equals(?:IgnoreCase)?\\((?:\"|[\\w.]*[A-Z_]{3}\\)))";
 
-    /** The classes that read messages, and why they may. Only the first, and the last in whether to try again, change more than the words that a user sees. */
+    /** The classes that read messages, and why they may. Only the last, in whether to try again, changes more than the words that a user sees. */
     private static final Map<String, String> ALLOWED = Map.ofEntries(
-            Map.entry("UncodedFailures", "gives codes to the failures of old peers"),
             Map.entry("MalformedException", "keeps an inner message's lines"),
             Map.entry("RemoteImageEncoding", "the frame that keeps a wait alive has only its text for a percentage"),
             Map.entry("Gguf", "avoids naming a key twice"),

@@ -56,14 +56,19 @@ public sealed interface Op {
      * @param sinks per query head a score of its own that takes part in the softmax and has no value; null for none
      */
     record Scores(float scale, int window, float softCap, float @Nullable [] sinks) {
-        public Scores {
+        // It is written out, since javac drops the nullness of a compact constructor's parameters from the class file.
+public Scores(float scale, int window, float softCap, float @Nullable [] sinks) {
             Bounds.requireRange("attention window", window, 0, Integer.MAX_VALUE);
             if (!(softCap >= 0)) {
                 throw new IllegalArgumentException("the soft cap is " + softCap + ", allowed are 0 and more");
-            }
-        }
+}
+this.scale = scale;
+this.window = window;
+this.softCap = softCap;
+this.sinks = sinks;
+}
 
-        /** All positions, no cap, no sinks. */
+/** All positions, no cap, no sinks. */
         public static Scores scaled(float scale) {
             return new Scores(scale, 0, 0, null);
         }

@@ -28,9 +28,8 @@ class RequestFeatureTest {
         assertTrue(Files.readString(DOCS.resolve("embed/PROMPTS.md")).contains(row), row);
     }
 
-    /** The constant for KV backups has the name under which it was released. */
     private static String name(RequestFeature feature) {
-        return feature.name().toLowerCase(Locale.ROOT).replace('_', ' ').replace("kv replicas", "KV backups");
+        return feature.name().toLowerCase(Locale.ROOT).replace('_', ' ').replace("kv ", "KV ");
     }
 
     @Test
