@@ -230,4 +230,3 @@ export async function* events(path, signal, body, onState, patience = 0, onBeat)
     clearTimeout(timer);
   }
 }
-

@@ -83,7 +83,10 @@ function troubles({ members, copies = [] }) {
   return [
     ...members
       .filter(({ must_upgrade }) => must_upgrade)
-      .map(({ name, version }) => `${name} runs Shoal ${version}, and cannot work with this machine. On the older one, run: shoal upgrade`),
+      .map(
+        ({ name, version }) =>
+          `${name} runs Shoal ${version}, and cannot work with this machine. On the older one, run: shoal upgrade`,
+      ),
     ...copies.filter(({ trouble }) => trouble).map(({ model, trouble }) => `${model}: ${trouble}`),
     ...(off.length ? [`${named} ${off.length === 1 ? "is" : "are"} off.`] : []),
   ];

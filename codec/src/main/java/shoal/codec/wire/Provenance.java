@@ -18,7 +18,6 @@ public record Provenance(String order, boolean exact) {
     /** Begins the name of an order whose results depend on the batch, and so are never exact. */
     public static final String BY_BATCH = Arithmetic.BY_BATCH;
 
-
     /** Marks an inexact order in a journal, which has only a text for it. */
     private static final String INEXACT = "inexact helpers ";
 

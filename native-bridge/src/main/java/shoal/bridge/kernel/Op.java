@@ -57,18 +57,18 @@ public sealed interface Op {
      */
     record Scores(float scale, int window, float softCap, float @Nullable [] sinks) {
         // It is written out, since javac drops the nullness of a compact constructor's parameters from the class file.
-public Scores(float scale, int window, float softCap, float @Nullable [] sinks) {
+        public Scores(float scale, int window, float softCap, float @Nullable [] sinks) {
             Bounds.requireRange("attention window", window, 0, Integer.MAX_VALUE);
             if (!(softCap >= 0)) {
                 throw new IllegalArgumentException("the soft cap is " + softCap + ", allowed are 0 and more");
-}
-this.scale = scale;
-this.window = window;
-this.softCap = softCap;
-this.sinks = sinks;
-}
+            }
+            this.scale = scale;
+            this.window = window;
+            this.softCap = softCap;
+            this.sinks = sinks;
+        }
 
-/** All positions, no cap, no sinks. */
+        /** All positions, no cap, no sinks. */
         public static Scores scaled(float scale) {
             return new Scores(scale, 0, 0, null);
         }

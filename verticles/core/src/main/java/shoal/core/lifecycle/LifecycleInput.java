@@ -57,7 +57,7 @@ public sealed interface LifecycleInput
     /** Layers of these models are in this machine's memory. */
     record Holds(Set<String> files) implements LifecycleInput {}
 
-    /** All that a role, or a version whose reports have no cards, says of its models. It is empty once that is gone. */
+    /** All that a role says of its models. It is empty once that is gone. */
     record Cards(NodeId coordinator, List<CoordinatorStatus> cards) implements LifecycleInput {}
 
     /** @param isCurrent false for what an earlier process has noted */

@@ -146,7 +146,10 @@ public record ModelEntry(
                 : this;
     }
 
-    /** A version without overlays reads an entry with some as withheld, so it keeps the weights and does not answer without the adapter. */
+    /**
+     * The stored format sets the first flag for withholding for an entry with overlays, and has the true one behind
+     * them.
+     */
     byte[] toBytes() {
         Overlays overlays = files == null ? Overlays.NONE : files.overlays();
         var out = new ByteWriter()

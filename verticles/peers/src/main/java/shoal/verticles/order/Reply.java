@@ -134,7 +134,7 @@ public sealed interface Reply {
     /**
      * What one member can give. The machine that has asked adds the round trip and the name.
      *
-     * @param speeds bytes of weights per second, by tensor type; null for a version that measures none
+     * @param speeds bytes of weights per second, by tensor type; null if it has measured none
      */
     @JsonInclude(NON_NULL)
     record Capacity(

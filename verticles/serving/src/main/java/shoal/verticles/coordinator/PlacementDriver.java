@@ -308,7 +308,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     }
 
     @Override
-    public void reported(NodeId node, LivenessFrame.@Nullable Lease lease) {
+    public void reported(NodeId node, LivenessFrame.Lease lease) {
         if (!members.isBarred(node) && !watch.isLost(node)) {
             driver.feed(new LeaderElection.Input.Reported(node, lease));
         }

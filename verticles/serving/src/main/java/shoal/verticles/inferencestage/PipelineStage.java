@@ -637,7 +637,7 @@ final class PipelineStage implements AutoCloseable {
         return new BatchFrame.Activation(head.next(), type, width, busy, values);
     }
 
-    /** The encoding changes when a node of another version takes over the next stage. Rows in the former one cannot be replayed to it. */
+    /** A new epoch may ask for another encoding. Rows in the former one cannot be replayed then. */
     private void logAs(ActivationType type) {
         if (type != loggedType) {
             sequences.keySet().forEach(log::drop);

@@ -165,7 +165,7 @@ final class StageLoop implements AutoCloseable {
             stages[stage].close();
             Result.HeldCopies held = shelves[stage].held(7, layers.get(stage), _ -> true);
             stages[stage] = fresh(stage);
-            copies.put(stage, new CopiedPages(held.positions(), 0));
+            copies.put(stage, new CopiedPages(held.positions(), 1));
         }
         join(copies.keySet(), copies);
     }
@@ -345,7 +345,7 @@ final class StageLoop implements AutoCloseable {
                 512,
                 false,
                 new Command.Term(Hash256.ZERO, 1),
-                Command.Senders.NONE,
+                new Command.Senders(null, contact.id()),
                 false,
                 false);
     }

@@ -232,7 +232,7 @@ public final class CoordinatorProxyServer {
                             if (meant.size() > 1) {
                                 stream.refuse(
                                         ErrorCode.UNSUPPORTED,
-                                        "this machine has several models, and the job names none. Update Shoal on yours.");
+                                        "this machine has several models, and the job names none.");
                             } else {
                                 start(meant.isEmpty() ? "" : meant.getFirst(), wish, bytes);
                             }

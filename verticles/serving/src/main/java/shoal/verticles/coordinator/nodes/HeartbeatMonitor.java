@@ -68,8 +68,7 @@ public final class HeartbeatMonitor {
             return null;
         }
 
-        /** @param lease null from a node whose version has none */
-        default void reported(NodeId node, LivenessFrame.@Nullable Lease lease) {}
+        default void reported(NodeId node, LivenessFrame.Lease lease) {}
     }
 
     /**
