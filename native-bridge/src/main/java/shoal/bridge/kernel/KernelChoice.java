@@ -32,6 +32,7 @@ public record KernelChoice(KernelProvider provider, String why, List<String> fas
         List<KernelProvider> providers = new ArrayList<>();
         ServiceLoader.load(KernelProvider.class, KernelProvider.class.getClassLoader())
                 .forEach(providers::add);
+        providers.sort(Comparator.comparingInt(KernelProvider::speed)); // They come in the order of the class path.
         return of(settings, providers);
     }
 

@@ -82,7 +82,7 @@ class HostileModelTest {
     @Test
     void providersSayWhyAndWhatElse() {
         assertEquals(
-                "there are no 'abacus' kernels; there are scalar, vector, opencl, cuda, native, ggml",
+                "there are no 'abacus' kernels; there are scalar, vector, native, opencl, cuda, ggml",
                 assertThrows(IllegalArgumentException.class, () -> KernelChoice.of(new KernelSettings("abacus", 1)))
                         .getMessage());
         KernelChoice choice = KernelChoice.of(KernelSettings.defaults());
