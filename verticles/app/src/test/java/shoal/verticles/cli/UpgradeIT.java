@@ -51,7 +51,7 @@ final class UpgradeIT {
             Run command = computer.launch(
                             Stream.concat(shoal.stream(), Stream.of(words)).toList())
                     .closeInput();
-            command.awaitExit();
+            command.awaitExit(3); // An upgrade downloads, ends the machine, and starts it again.
             return command;
         }
 
