@@ -17,7 +17,7 @@ network_modules='/(peers|files|torrents)/src/'
 # Whole machines mostly wait for each other's timeouts, so their stories get a lane of their own.
 stories='StoryTest$'
 # These download nothing, so they can run beside the other end-to-end tests, in a network of their own.
-offline_tests='/(NatIT|SlowLinkIT|ServingCommandIT|GroupBenchIT|HomeCommandIT|RecentFamiliesIT|JoinIT|SurroundingsIT|FailoverIT|DemoIT|RecoveryIT|SelfHealingIT|GuestsIT|WakeIT|SwarmIT|GroupsIT|ApiIT|StandbyIT|SeveralModelsIT|StartIT|KilledTransferIT|UpgradeIT|EarlierMachinesIT)$'
+offline_tests='/(NatIT|SlowLinkIT|ServingCommandIT|GroupBenchIT|HomeCommandIT|RecentFamiliesIT|JoinIT|SurroundingsIT|FailoverIT|DemoIT|RecoveryIT|SelfHealingIT|GuestsIT|WakeIT|SwarmIT|GroupsIT|ApiIT|StandbyIT|SeveralModelsIT|StartIT|KilledTransferIT|EarlierMachinesIT)$'
 # The machines of these divide their work by measured speeds, so they run after all other lanes.
 lone_tests='/ParallelPrefillIT$'
 # At its usual thresholds C2 takes a third of the compute lane's time. The vector code keeps those, since it must be tested as C2 compiles it.

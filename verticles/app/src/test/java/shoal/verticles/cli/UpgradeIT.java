@@ -27,7 +27,8 @@ import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** A swarm of the last release is upgraded as its users do it: a package on the owner's machine, and {@code shoal upgrade} on the others. */
-@Tag("promise")
+@Tag("deep")
+@Tag("upgrade")
 final class UpgradeIT {
     private static final String PROMPT = "Once upon a time, there was a little girl who lived by the sea. ".repeat(24);
     private static final Pattern PAGE = Pattern.compile("page and API +(http://\\S+)");
@@ -141,12 +142,12 @@ final class UpgradeIT {
         laptop.await("on the older machine, run: shoal upgrade", "status");
         assertEquals(text(before), text(laptop.ask("teller", key)), "the old machines work among themselves");
 
-        for (Machine member : List.of(laptop, attic)) {
+        Stream.of(laptop, attic).parallel().forEach(member -> {
             String said = member.type("upgrade");
             assertTrue(said.contains("This machine runs Shoal "), said);
             member.shoal =
                     List.of(member.computer.home.resolve(".local/bin/shoal").toString());
-        }
+        });
         desk.await("any machine", "status");
         assertFalse(desk.type("members").contains("0.7.0"));
         assertEquals(members, ids(attic));
