@@ -18,8 +18,8 @@ network_modules='/(peers|files|torrents)/src/'
 stories='StoryTest$'
 # These download nothing, so they can run beside the other end-to-end tests, in a network of their own.
 offline_tests='/(NatIT|SlowLinkIT|ServingCommandIT|GroupBenchIT|HomeCommandIT|RecentFamiliesIT|JoinIT|SurroundingsIT|FailoverIT|DemoIT|RecoveryIT|SelfHealingIT|GuestsIT|WakeIT|SwarmIT|GroupsIT|ApiIT|StandbyIT|SeveralModelsIT|StartIT|KilledTransferIT|EarlierMachinesIT)$'
-# The machines of these divide their work by measured speeds, so they run after all other lanes.
-lone_tests='/ParallelPrefillIT$'
+# These run after all other lanes: one divides its work by measured speeds, and the other keeps both cores busy.
+lone_tests='/(ParallelPrefillIT|UpgradeIT)$'
 # At its usual thresholds C2 takes a third of the compute lane's time. The vector code keeps those, since it must be tested as C2 compiles it.
 late_c2='-XX:Tier4InvocationThreshold=100000 -XX:Tier4MinInvocationThreshold=12000 -XX:Tier4CompileThreshold=300000 -XX:Tier4BackEdgeThreshold=800000'
 late_c2+=" -Xms1g -XX:CompileCommand=quiet $(printf -- '-XX:CompileCommand=CompileThresholdScaling,shoal.bridge.%s.*::*,0.05 ' kernel.vector hash)"

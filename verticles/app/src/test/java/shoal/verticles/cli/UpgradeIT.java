@@ -27,8 +27,7 @@ import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
 /** A swarm of the last release is upgraded as its users do it: a package on the owner's machine, and {@code shoal upgrade} on the others. */
-@Tag("deep")
-@Tag("upgrade")
+@Tag("promise")
 final class UpgradeIT {
     private static final String PROMPT = "Once upon a time, there was a little girl who lived by the sea. ".repeat(24);
     private static final Pattern PAGE = Pattern.compile("page and API +(http://\\S+)");
