@@ -5,7 +5,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -301,30 +300,17 @@ public record SwarmStore(Path path) {
         }
         migrate();
         List<Path> roles = RoleStoreMigration.rolesIn(path);
-        if (!roles.isEmpty() && LocalSwarmRecords.open(path).isPresent()) {
-            takeOwnersKey();
-            RoleStoreMigration.mergeInto(LocalSwarmRecords.files(path), roles);
+        if (!roles.isEmpty() && LocalSwarmRecords.open(path).orElse(null) instanceof LocalSwarmRecords book) {
+            Path node = LocalSwarmRecords.files(path);
+            if (book.isOwner() && !LocalSwarmRecords.machineKey(path).nodeId().equals(book.owner())) {
+                RoleStoreMigration.takeOwnersKey(
+                        path, node, SwarmFile.in(path), book.owner(), key -> signAsOwner(book, key));
+            }
+            RoleStoreMigration.mergeInto(node, roles);
         }
     }
 
-    /**
-     * Gives an owner's machine of an earlier version the key of its rendezvous, which members and invitations know. The store opens
-     * after each of the two steps, so a crash between them loses nothing.
-     */
-    public void takeOwnersKey() throws IOException {
-        LocalSwarmRecords book =
-                LocalSwarmRecords.open(path).filter(LocalSwarmRecords::isOwner).orElse(null);
-        if (book == null || LocalSwarmRecords.machineKey(path).nodeId().equals(book.owner())) {
-            return;
-        }
-        Identity key = Files.exists(RoleStoreMigration.rendezvousKey(path))
-                ? Identity.loadOrCreate(RoleStoreMigration.rendezvousKey(path))
-                : null;
-        if (key == null || !key.nodeId().equals(book.owner())) {
-            throw new IOException(RoleStoreMigration.rendezvousKey(path)
-                    + " is not the key of the swarm's owner. Restore it, or delete " + SwarmFile.in(path)
-                    + " and start the swarm anew.");
-        }
+    private void signAsOwner(LocalSwarmRecords book, Identity key) throws IOException {
         var own = new Membership(book.roster().owner().serial(), book.owner(), Right.COORDINATE);
         new SwarmFile(
                         book.folder.id(),
@@ -336,9 +322,5 @@ public record SwarmStore(Path path) {
                         book.rosters.ledger(),
                         "")
                 .write(SwarmFile.in(path));
-        Files.move(
-                RoleStoreMigration.rendezvousKey(path),
-                LocalSwarmRecords.files(path).resolve("identity.pem"),
-                StandardCopyOption.ATOMIC_MOVE);
     }
 }

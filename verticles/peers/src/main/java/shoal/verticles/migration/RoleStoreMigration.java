@@ -4,9 +4,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
+import shoal.codec.base.NodeId;
+import shoal.verticles.identity.Identity;
 
 /**
  * Migrates the store of a machine that had a key and a store for each role, as at 4afac4a9. The node's store stays as the machine's. Every
@@ -33,6 +36,28 @@ public final class RoleStoreMigration {
                             || Files.exists(each.resolve("identity.pem")))
                     .toList();
         }
+    }
+
+    /** Signs the swarm's records anew, so that they name the machine by this key. */
+    public interface Signer {
+        void signAs(Identity key) throws IOException;
+    }
+
+    /**
+     * Gives an owner's machine the key of its rendezvous, which members and invitations know. The store opens after each of the two steps.
+     *
+     * @param records the swarm's file
+     */
+    public static void takeOwnersKey(Path store, Path node, Path records, NodeId owner, Signer signer)
+            throws IOException {
+        Path file = rendezvousKey(store);
+        Identity key = Files.exists(file) ? Identity.loadOrCreate(file) : null;
+        if (key == null || !key.nodeId().equals(owner)) {
+            throw new IOException(file + " is not the key of the swarm's owner. Restore it, or delete " + records
+                    + " and start the swarm anew.");
+        }
+        signer.signAs(key);
+        Files.move(file, node.resolve("identity.pem"), StandardCopyOption.ATOMIC_MOVE);
     }
 
     /** Call it while nothing runs in the store, and once the machine has taken the {@link #rendezvousKey}. */
