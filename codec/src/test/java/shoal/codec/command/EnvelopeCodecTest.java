@@ -324,4 +324,14 @@ class EnvelopeCodecTest {
             }
         }
     }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '~',
+            value = {"'' ~ INTERNAL", ", \"code\": 999 ~ INTERNAL", ", \"code\": 16 ~ MEMORY"})
+    void aFailureIsInternalUnlessItHasAKnownCode(String field, ErrorCode code) {
+        String reply =
+                "{\"command\": \"LOAD_SHARD\", \"status\": \"error\", \"error\": \"compute.memoryBytes\"" + field + "}";
+        assertEquals(code, ((Envelope.Failure) EnvelopeCodec.readReply(reply)).code());
+    }
 }
