@@ -104,10 +104,6 @@ public final class Report {
         return note(sentence);
     }
 
-    public Machine machine() {
-        return machine;
-    }
-
     boolean failed() {
         return failed;
     }

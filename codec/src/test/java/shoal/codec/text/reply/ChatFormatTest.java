@@ -68,6 +68,10 @@ class ChatFormatTest {
             openai-gpt-oss-120b ~ <|channel|>analysis<|message|>Hm<|end|><|start|>assistant<|channel|>commentary<|message|>Look<|end|><|start|>assistant<|channel|>commentary to=functions.f <|constrain|>json<|message|>{"s":"a"} ~ Hm ~ Look ~ f{s=a}
             openai-gpt-oss-120b ~ <|channel|>analysis to=python code<|message|>1+1 ~~ = ~
             openai-gpt-oss-120b ~ <|channel|>analysis<|message|>Hm<|end|><|start|>assistant<|channel|>fin ~ Hm ~~
+            openai-gpt-oss-120b ~ <|channel|>analysis<|message|>a <b <|ch<|end|><|start|>assistant<|channel|>final<|message|>Yes ~ a <b <|ch ~ Yes ~
+            openai-gpt-oss-120b ~ <|channel|>final <|constrain|>json<|message|>4 ~~ 4 ~
+            openai-gpt-oss-120b ~ <|channel|>analysis<|message|>Hm<|start|>assistant to=functions.g<|channel|>commentary json<|message|>{} ~ Hm ~~ g{}
+            openai-gpt-oss-120b ~ <|channel|>commentary to=assistant<|channel|>analysis<|message|>Hm<|end|><|start|>assistant<|channel|>commentary to=assistant<|channel|>final<|message|>Yes ~ Hm ~ Yes ~
             inline-Llama-3 ~ <|channel|>analysis<|message|>Hm<|channel|>final<|message|>Yes ~ Hm ~ Yes ~
             """)
     void nothingIsLostHoweverTheReplyIsCut(

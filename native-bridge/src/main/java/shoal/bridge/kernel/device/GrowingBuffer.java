@@ -26,10 +26,6 @@ final class GrowingBuffer implements DeviceResource {
         return after;
     }
 
-    boolean isEmpty() {
-        return buffer == null;
-    }
-
     /** What was reserved last. */
     DeviceBuffer buffer() {
         DeviceBuffer held = buffer;

@@ -34,7 +34,6 @@ final class Workspace implements AutoCloseable {
     }
 
     final Backend main;
-    final Backend host;
     final Kind kind;
     private final Ggml ggml;
     private final int mostTensors;
@@ -48,7 +47,6 @@ final class Workspace implements AutoCloseable {
     /** @param tensors of the first graph. Later ones may have twice as many */
     Workspace(Backend main, Backend host, int tensors, Kind kind) {
         this.main = main;
-        this.host = host;
         this.kind = kind;
         ggml = main.ggml;
         mostTensors = 2 * tensors;

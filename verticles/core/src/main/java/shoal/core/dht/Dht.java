@@ -118,9 +118,6 @@ public final class Dht implements StateMachine<Dht.Input, Dht.Effect> {
     /** Find the nodes closest to the target. */
     public record FindNode(Hash256 target, long queryId) implements Input {}
 
-    /** The query's answers are no longer wanted. */
-    public record StopQuery(long queryId) implements Input {}
-
     /** Our addresses have changed, so all records are announced again. */
     public record Moved(List<Endpoint> endpoints) implements Input {
         public Moved {
@@ -347,7 +344,6 @@ public final class Dht implements StateMachine<Dht.Input, Dht.Effect> {
             case FindProviders(Hash256 key, long queryId) ->
                 startQuery(queryId, key, new ProviderQuery(queryId, key, new HashMap<>()));
             case FindNode(Hash256 target, long queryId) -> startQuery(queryId, target, new NodeQuery(queryId));
-            case StopQuery(long queryId) -> stopQuery(queryId);
             case Moved(List<Endpoint> endpoints) -> {
                 ownEndpoints = endpoints;
                 rejoin();
@@ -605,14 +601,6 @@ public final class Dht implements StateMachine<Dht.Input, Dht.Effect> {
                 queries.put(queryId, operation);
                 advance(operation, new DhtLookup.Start());
             }
-        }
-    }
-
-    private void stopQuery(long queryId) {
-        waitingQueries.remove(queryId);
-        Operation operation = queries.remove(queryId);
-        if (operation != null) {
-            operations.remove(operation);
         }
     }
 

@@ -81,7 +81,6 @@ final class CoordinatorReconciler {
                         ++runs,
                         file,
                         self.equals(load.starter()),
-                        false,
                         List.copyOf(swarm.reports().keySet()));
                 all.put(file, new Running(start, model));
                 effects.accept(start);

@@ -2,7 +2,6 @@ package shoal.core.lifecycle;
 
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 
 /** What a {@link ModelLifecycle} wants. */
@@ -20,11 +19,9 @@ public sealed interface LifecycleEffect {
      * Start a coordinator, after all earlier effects for that model.
      *
      * @param leads whether it needs no election
-     * @param replica always false
      * @param machines those that answer at present
      */
-    record Start(long run, String file, boolean leads, boolean replica, List<NodeId> machines)
-            implements LifecycleEffect {}
+    record Start(long run, String file, boolean leads, List<NodeId> machines) implements LifecycleEffect {}
 
     /**
      * Tell a running coordinator what the other models leave to it.
@@ -39,14 +36,14 @@ public sealed interface LifecycleEffect {
     /** From now on, layers of these models alone belong in this machine's memory. */
     record Keep(Set<String> files) implements LifecycleEffect {}
 
-    /** @param at always null. The request goes to the model's leader, or is told what is wrong */
-    record Admit(long request, @Nullable NodeId at) implements LifecycleEffect {}
+    /** The request goes to the model's leader, or is told what is wrong. */
+    record Admit(long request) implements LifecycleEffect {}
 
     record Wait(long request, String why) implements LifecycleEffect {}
 
     /** Find out whether that model's files can come, and tell it by {@link LifecycleInput.Supplied}. */
     record AskSupply(String file) implements LifecycleEffect {}
 
-    /** A {@linkplain ModelLifecycle#watchingFiles watched} request can be refused after its admission too. */
+    /** A request whose files cannot come is refused after its admission too. */
     record Refuse(long request, String why) implements LifecycleEffect {}
 }

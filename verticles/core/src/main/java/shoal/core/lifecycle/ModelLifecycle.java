@@ -82,15 +82,9 @@ public final class ModelLifecycle implements StateMachine<LifecycleInput, Lifecy
         this.memoryBytes = memoryBytes;
         neighbours = new PeerLiveness(self);
         steward = new ModelLoadController(self, boot, uses);
-        admissions = new RequestAdmission(self, uses, effects::add);
+        admissions = new RequestAdmission(uses, effects::add);
         runners = new CoordinatorReconciler(self, effects::add);
         diagnosis = new WaitDiagnosis(admissions.files, () -> inventory, this::machines);
-    }
-
-    /** Refuses the requests whose files cannot come. The driver must then answer {@link LifecycleEffect.AskSupply}. */
-    public ModelLifecycle watchingFiles() {
-        admissions.watchFiles();
-        return this;
     }
 
     /** The machine gives so much to models from now on. The others hear of it after the next input. */

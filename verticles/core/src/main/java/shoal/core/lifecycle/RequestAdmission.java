@@ -23,7 +23,6 @@ final class RequestAdmission {
     private static final long TAKE_OVER_NANOS = Duration.ofSeconds(10).toNanos();
 
     final MissingFileWatchdog files;
-    private final NodeId self;
     private final ModelKeepAlive uses;
     private final Consumer<LifecycleEffect> effects;
     private final Map<Long, Hold> holds = new HashMap<>();
@@ -42,7 +41,6 @@ final class RequestAdmission {
     private final Map<String, String> replaced = new HashMap<>();
 
     private boolean wasOrphan;
-    private boolean watchesFiles;
 
     /** Until then no steward has been lost, and so none is about to take over. */
     private boolean hasMetCoordinator;
@@ -50,8 +48,7 @@ final class RequestAdmission {
     /** When a steward was last within reach. */
     private long ledNanos;
 
-    RequestAdmission(NodeId self, ModelKeepAlive uses, Consumer<LifecycleEffect> effects) {
-        this.self = self;
+    RequestAdmission(ModelKeepAlive uses, Consumer<LifecycleEffect> effects) {
         this.uses = uses;
         this.effects = effects;
         files = new MissingFileWatchdog(effects);
@@ -59,10 +56,6 @@ final class RequestAdmission {
 
     boolean hasWaiting() {
         return byModel.values().stream().anyMatch(own -> own.longestWaiting() != null);
-    }
-
-    void watchFiles() {
-        watchesFiles = true;
     }
 
     void add(LifecycleInput.Acquire wish, long nowNanos) {
@@ -151,7 +144,7 @@ final class RequestAdmission {
         wasOrphan = isOrphan;
         hasMetCoordinator |= swarm.coordinators().stream().anyMatch(swarm.reports()::containsKey);
         boolean isAbandoned = isOrphan && !hasMetCoordinator || nowNanos - ledNanos >= TAKE_OVER_NANOS;
-        boolean changed = watchesFiles && endVainWaits(plan, swarm, nowNanos);
+        boolean changed = endVainWaits(plan, swarm, nowNanos);
         for (ModelRequestCounts own : List.copyOf(byModel.values())) {
             changed |= endWaits(own, plan, swarm, isOrphan, isAbandoned, nowNanos);
         }
@@ -294,7 +287,7 @@ final class RequestAdmission {
     /** The coordinator then tells the cause. It tries again each second, so the spells between its attempts add up. */
     private boolean hasGivenUp(ModelRequestCounts own, Hold hold, Runner runner, long nowNanos) {
         // A file that has just been put back is found at the next attempt after its check.
-        if (watchesFiles && runner.state() == Runner.State.NOT_FOUND && nowNanos - hold.sinceNanos < PATIENCE_NANOS) {
+        if (runner.state() == Runner.State.NOT_FOUND && nowNanos - hold.sinceNanos < PATIENCE_NANOS) {
             return false;
         }
         return stuckSinceNanos.get(hold.wish.file()) instanceof Long since
@@ -303,7 +296,7 @@ final class RequestAdmission {
 
     private void admit(ModelRequestCounts own, Hold hold) {
         own.admit(hold);
-        effects.accept(new LifecycleEffect.Admit(hold.wish.request(), null));
+        effects.accept(new LifecycleEffect.Admit(hold.wish.request()));
     }
 
     private void refuse(Hold hold, String why) {

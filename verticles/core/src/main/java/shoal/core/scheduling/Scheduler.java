@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
@@ -17,11 +16,7 @@ import shoal.codec.base.StateMachine;
 import shoal.codec.base.TimeLeft;
 import shoal.codec.wire.BatchFrame;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Sampling;
-import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
-import shoal.codec.wire.StopReason;
-import shoal.core.draft.Proposal;
 import shoal.core.draft.Proposer;
 import shoal.core.placement.NodeSpeeds;
 import shoal.core.placement.StageLoad;
@@ -187,31 +182,14 @@ public final class Scheduler implements StateMachine<SchedulerInput, SchedulerEf
                 : null;
     }
 
-    /** A request that goes on where this session is; null if it is over. */
-    public @Nullable SchedulerRequest asItStands(long session) {
-        if (!(generations.sequences.get(session) instanceof Sequence sequence)) {
-            return null;
-        }
-        SchedulerRequest asked = sequence.request;
-        return new SchedulerRequest(
-                session,
-                sequence.tokens(0, sequence.size()),
-                asked.promptSize(),
-                sequence.samplingState,
-                asked.maxTokens(),
-                asked.endTokens(),
-                asked.sampling(),
-                asked.maxRecoveries() - sequence.recoveries,
-                asked.user(),
-                false,
-                asked.drafts(),
-                asked.pictures());
+    /** Null once the generation is over. */
+    @Nullable Sequence sequence(long session) {
+        return generations.sequences.get(session);
     }
 
     /** Where a user's prompt leaves the most similar one in the prefix cache; null if it continues that, or there is none. */
     public @Nullable Divergence divergence(String user, List<Integer> prompt) {
-        return admitted.divergence(sequenceOf(new SchedulerRequest(
-                1, prompt, prompt.size(), SamplingState.START, 1, Set.of(), Sampling.GREEDY, 0, user)));
+        return admitted.divergence(sequenceOf(SchedulerRequest.probe(user, prompt)));
     }
 
     /** Returns the number of running and queued generations. */
@@ -338,12 +316,6 @@ public final class Scheduler implements StateMachine<SchedulerInput, SchedulerEf
                     sequence.asideUntilNanos = 0;
                 }
             }
-            case SchedulerInput.Enough(long session) -> {
-                Sequence sequence = generations.sequences.get(session);
-                if (sequence != null) {
-                    generations.finish(sequence, StopReason.STOP);
-                }
-            }
             case SchedulerInput.Cancel(long session) -> {
                 Sequence sequence = generations.sequences.get(session);
                 if (sequence != null) {
@@ -351,20 +323,7 @@ public final class Scheduler implements StateMachine<SchedulerInput, SchedulerEf
                     generations.fail(sequence, ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence());
                 }
             }
-            case SchedulerInput.Drafted(long session, int line, int _, List<Integer> tokens) ->
-                proposed(new SchedulerInput.Proposed(
-                        session,
-                        line,
-                        tokens.stream()
-                                .map(token -> new Proposal(token, Proposal.Source.MODEL))
-                                .toList()));
             case SchedulerInput.Proposed answer -> proposed(answer);
-            case SchedulerInput.PrefilledElsewhere(long session, int from, int to) -> {
-                if (state == State.RUNNING) {
-                    admitted.connector.appended(session, from, to);
-                }
-            }
-            case SchedulerInput.MakeRoom(int positions) -> admitted.connector.makeRoom(positions);
             case SchedulerInput.Tick() -> tick(nowNanos);
         }
         switch (state) {

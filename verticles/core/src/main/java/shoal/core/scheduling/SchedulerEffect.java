@@ -32,7 +32,7 @@ public sealed interface SchedulerEffect {
 
     /**
      * Ask for draft tokens, if {@link Scheduler#withDraftModel} or {@link Scheduler#draftingFrom} applies. The driver must answer with
-     * {@link SchedulerInput.Proposed} or {@link SchedulerInput.Drafted}.
+     * {@link SchedulerInput.Proposed}.
      *
      * @param line a tag that the answer repeats
      * @param sure how many of the tokens are verified

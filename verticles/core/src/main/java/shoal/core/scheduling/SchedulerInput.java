@@ -67,23 +67,11 @@ public sealed interface SchedulerInput {
     /** The experts of a sequence that a stage has set aside have come. */
     record Resume(long session) implements SchedulerInput {}
 
-    /** The client has all it needs, because a stop string appeared. */
-    record Enough(long session) implements SchedulerInput {}
-
     /** The client has gone. */
     record Cancel(long session) implements SchedulerInput {}
 
-    /** The answer to an {@link SchedulerEffect.Draft}; it may be empty. @param firstPosition the number of tokens that were given */
-    record Drafted(long session, int line, int firstPosition, List<Integer> tokens) implements SchedulerInput {}
-
-    /** The same answer from a driver that knows each token's source and confidence. */
+    /** The answer to a {@link SchedulerEffect.Draft}; it may be empty. */
     record Proposed(long session, int line, List<Proposal> proposals) implements SchedulerInput {}
-
-    /** The stages have been given the pages of these positions of a paused prompt. */
-    record PrefilledElsewhere(long session, int from, int to) implements SchedulerInput {}
-
-    /** The prefix cache must leave room for so many positions. */
-    record MakeRoom(int positions) implements SchedulerInput {}
 
     record Tick() implements SchedulerInput {}
 }

@@ -53,71 +53,20 @@ public record SchedulerRequest(
         pictures = List.copyOf(pictures);
     }
 
-    /** Creates a request without images. */
-    public SchedulerRequest(
-            long session,
-            List<Integer> tokens,
-            int promptSize,
-            SamplingState state,
-            int maxTokens,
-            Set<Integer> endTokens,
-            Sampling sampling,
-            int maxRecoveries,
-            String user,
-            boolean scorePrompt,
-            boolean drafts) {
-        this(
-                session,
-                tokens,
-                promptSize,
-                state,
-                maxTokens,
-                endTokens,
-                sampling,
-                maxRecoveries,
+    /** Stands for a user's prompt where the prefix cache is searched. */
+    public static SchedulerRequest probe(String user, List<Integer> prompt) {
+        return new SchedulerRequest(
+                1,
+                prompt,
+                prompt.size(),
+                SamplingState.START,
+                1,
+                Set.of(),
+                Sampling.GREEDY,
+                0,
                 user,
-                scorePrompt,
-                drafts,
+                false,
+                true,
                 List.of());
-    }
-
-    /** Creates a request that allows speculative decoding. */
-    public SchedulerRequest(
-            long session,
-            List<Integer> tokens,
-            int promptSize,
-            SamplingState state,
-            int maxTokens,
-            Set<Integer> endTokens,
-            Sampling sampling,
-            int maxRecoveries,
-            String user,
-            boolean scorePrompt) {
-        this(
-                session,
-                tokens,
-                promptSize,
-                state,
-                maxTokens,
-                endTokens,
-                sampling,
-                maxRecoveries,
-                user,
-                scorePrompt,
-                true);
-    }
-
-    /** Creates a request whose prompt is not scored. */
-    public SchedulerRequest(
-            long session,
-            List<Integer> tokens,
-            int promptSize,
-            SamplingState state,
-            int maxTokens,
-            Set<Integer> endTokens,
-            Sampling sampling,
-            int maxRecoveries,
-            String user) {
-        this(session, tokens, promptSize, state, maxTokens, endTokens, sampling, maxRecoveries, user, false);
     }
 }

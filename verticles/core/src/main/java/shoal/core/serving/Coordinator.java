@@ -130,7 +130,6 @@ public final class Coordinator implements StateMachine<CoordinatorInput, Coordin
     private boolean warms;
 
     private boolean knowsRivals;
-    private String waitingReason = "";
     private long takesOverUntilNanos = Long.MIN_VALUE;
     private long advancedNanos = Long.MIN_VALUE;
     private long meetsUntilNanos = Long.MIN_VALUE;
@@ -251,11 +250,6 @@ public final class Coordinator implements StateMachine<CoordinatorInput, Coordin
         if (2L * context >= recentContext) {
             recentUntilNanos = nowNanos + RECENT_NANOS;
         }
-    }
-
-    /** Why no request can go on until a node joins; empty if that is not so. */
-    public String waitingReason() {
-        return waitingReason;
     }
 
     /** Null unless this coordinator leads. It is for queries. */
@@ -735,10 +729,6 @@ public final class Coordinator implements StateMachine<CoordinatorInput, Coordin
                 computing = close;
                 busyNanos = nowNanos;
                 watch();
-            }
-            case PlacementEffect.Waiting(String reason) -> {
-                waitingReason = reason;
-                effects.add(new CoordinatorEffect.Placement(effect));
             }
             default -> effects.add(new CoordinatorEffect.Placement(effect));
         }

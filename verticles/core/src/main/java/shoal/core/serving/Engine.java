@@ -28,8 +28,6 @@ import shoal.codec.wire.EmbeddingFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.JournalFrame;
 import shoal.codec.wire.Provenance;
-import shoal.codec.wire.Sampling;
-import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.StopReason;
 import shoal.core.audit.Receipt;
 import shoal.core.failover.Journal;
@@ -212,8 +210,7 @@ public final class Engine implements StateMachine<EngineInput, EngineEffect> {
 
     /** As {@link Scheduler#divergence}, in the pipeline that has the most of this prompt. */
     public Scheduler.@Nullable Divergence divergence(String user, List<Integer> prompt) {
-        var probe = new SchedulerRequest(
-                1, prompt, prompt.size(), SamplingState.START, 1, Set.of(), Sampling.GREEDY, 0, user);
+        var probe = SchedulerRequest.probe(user, prompt);
         return Collections.max(replicas.all(), Comparator.comparingInt(each -> each.scheduler.cachedFor(probe)))
                 .scheduler
                 .divergence(user, prompt);

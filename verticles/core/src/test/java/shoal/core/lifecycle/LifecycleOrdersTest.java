@@ -86,15 +86,14 @@ class LifecycleOrdersTest {
 
     @Test
     void aFileThatIsSavedAgainServesNoNewRequestWithItsOldWeights() {
-        residency.watchingFiles();
         swarm(List.of(0), model("m", OLD, true));
         runs(Runner.State.READY, OLD, true);
-        assertEquals("Admit(1, null)", ask(1, "m"));
+        assertEquals("Admit(1)", ask(1, "m"));
         assertEquals("", swarm(List.of(0), model("m", NEW, true)));
         assertEquals("Wait(2, m is loading)", ask(2, "m"));
         assertEquals("Refuse(1, the file of m has changed. Ask again)", runs(Runner.State.LOADING, OLD, true));
         assertEquals("Stop(m, false); start m", runs(Runner.State.LOADING, OLD, false));
-        assertEquals("Admit(2, null)", runs(Runner.State.READY, NEW, false));
+        assertEquals("Admit(2)", runs(Runner.State.READY, NEW, false));
     }
 
     @Test
@@ -109,7 +108,6 @@ class LifecycleOrdersTest {
 
     @Test
     void aCoordinatorThatLacksItsFileHasAMomentAndStartsAnewOnceThatIsListed() {
-        residency.watchingFiles();
         swarm(List.of(0), model("m", null, true));
         runs(Runner.State.NOT_FOUND, null, false);
         after(60);
@@ -119,7 +117,7 @@ class LifecycleOrdersTest {
                 feed(new LifecycleInput.Supplied("m", new Supply(Supply.Kind.CHECKING, "desk checks it."))));
         feed(new LifecycleInput.Supplied("m", Supply.AT_HAND));
         assertEquals("", after(2));
-        assertEquals("Admit(1, null)", after(1));
+        assertEquals("Admit(1)", after(1));
         assertEquals("Stop(m, false); lead m", swarm(List.of(0), model("m", OLD, true)));
     }
 
@@ -128,7 +126,8 @@ class LifecycleOrdersTest {
         swarm(List.of(0), model("m", OLD, true));
         runs(Runner.State.READY, OLD, false);
         runs(Runner.State.LOADING, OLD, false);
-        assertEquals("Admit(1, null)", ask(1, "m"));
+        assertEquals("Wait(1, m is loading)", ask(1, "m"));
+        assertEquals("Admit(1)", feed(new LifecycleInput.Supplied("m", Supply.AT_HAND)));
         feed(new LifecycleInput.Ran(
                 run,
                 new Runner(Runner.State.LOADING, OLD, null, false, ModelServingNodes.NONE, null, "b fetches", null)));
@@ -148,7 +147,7 @@ class LifecycleOrdersTest {
                 model("kept", null, true),
                 model("guest", null, false));
         feed(new LifecycleInput.Answered(id(1)));
-        assertEquals("Admit(1, null)", ask(1, "pinned"));
+        assertEquals("Admit(1)", ask(1, "pinned"));
         assertEquals(
                 "Refuse(2, copy shares its weights with a model that stays loaded for a coordinator that runs from a profile. End that, or ask for the loaded model)",
                 ask(2, "copy"));
@@ -156,7 +155,7 @@ class LifecycleOrdersTest {
         ask(4, "guest");
         assertEquals("call b", after(2));
         assertEquals(
-                "Admit(3, null); Refuse(4, no machine that could load guest answers. Is the owner's machine running, with the same version of Shoal?)",
+                "Admit(3); Refuse(4, no machine that could load guest answers. Is the owner's machine running, with the same version of Shoal?)",
                 after(1));
     }
 
@@ -193,7 +192,7 @@ class LifecycleOrdersTest {
         ask(1, "busy");
         runs(Runner.State.READY, null, false);
         ask(2, "idle");
-        assertEquals("Admit(2, null)", runs(Runner.State.READY, null, false));
+        assertEquals("Admit(2)", runs(Runner.State.READY, null, false));
         feed(new LifecycleInput.Release(2));
         assertEquals("Stop(idle, true); lead third; Wait(3, third is loading)", ask(3, "third"));
     }

@@ -55,7 +55,7 @@ class TwoMachinesTest {
                 case LifecycleEffect.Stop order -> running.remove(order.file());
                 case LifecycleEffect.Steer order -> steered.put(order.file(), order);
                 case LifecycleEffect.Keep(Set<String> files) -> kept = files;
-                case LifecycleEffect.Admit(long request, NodeId _) -> told.put(request, "admitted");
+                case LifecycleEffect.Admit(long request) -> told.put(request, "admitted");
                 case LifecycleEffect.Wait(long request, String why) -> told.put(request, why);
                 case LifecycleEffect.Refuse(long request, String why) -> told.put(request, "refused: " + why);
             }

@@ -23,7 +23,9 @@ class SchedulerFaultsTest {
         stages.pass(Duration.ofSeconds(20));
         stages.submit(2, 4, 9);
         assertEquals(40_000, stages.millisLeft());
-        assertEquals("Finish(2, STOP)", stages.feed(new SchedulerInput.Enough(2)));
+        assertEquals(
+                "Fail(2, CANCELLED, " + ErrorCode.CANCELLED.sentence() + ")",
+                stages.feed(new SchedulerInput.Cancel(2)));
         stages.feed(new SchedulerInput.Advanced());
         assertEquals(60_000, stages.millisLeft());
         assertEquals(
@@ -48,13 +50,13 @@ class SchedulerFaultsTest {
         stages.submit(1, 4, 9);
         stages.back();
         assertEquals("", stages.feed(new SchedulerInput.Lost("gone")));
-        assertEquals(0, scheduler.asItStands(1).maxRecoveries());
-        assertEquals(5, scheduler.asItStands(1).tokens().size());
+        assertEquals(1, scheduler.sequence(1).recoveries);
+        assertEquals(5, scheduler.sequence(1).size());
         assertEquals("", stages.feed(new SchedulerInput.Ready(stages.epoch, 2, 100, Set.of(), Map.of(), true)));
         assertEquals("replay 1:0-4", stages.ready(2, 100, 1));
         assertEquals("1:0-5", stages.fail(ErrorCode.NOT_FOUND, 1));
         assertEquals("Fail(1, LOST, gone. Ask again.)", stages.feed(new SchedulerInput.Lost("gone")));
-        assertNull(scheduler.asItStands(1));
+        assertNull(scheduler.sequence(1));
     }
 
     @Test
@@ -74,7 +76,7 @@ class SchedulerFaultsTest {
         assertEquals("1:0-64; 1:64-100", stages.submit(1, 100, 9));
         assertEquals("", stages.fail(ErrorCode.WAITING, 1));
         assertEquals("", stages.fail(ErrorCode.NOT_FOUND, 1));
-        assertEquals(1, scheduler.asItStands(1).maxRecoveries());
+        assertEquals(0, scheduler.sequence(1).recoveries);
         assertEquals("1:0-64; 1:64-100", stages.feed(new SchedulerInput.Resume(1)));
         stages.lengths(2);
         stages.fail(ErrorCode.WAITING, 1);

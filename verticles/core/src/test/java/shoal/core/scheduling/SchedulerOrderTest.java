@@ -55,7 +55,18 @@ class SchedulerOrderTest {
     void theNextStepGoesOutBeforeTheTokenIsTold() {
         feed(
                 new SchedulerInput.Submit(new SchedulerRequest(
-                        SESSION, PROMPT, PROMPT.size(), SamplingState.START, 3, Set.of(), Sampling.GREEDY, 0, "user")),
+                        SESSION,
+                        PROMPT,
+                        PROMPT.size(),
+                        SamplingState.START,
+                        3,
+                        Set.of(),
+                        Sampling.GREEDY,
+                        0,
+                        "user",
+                        false,
+                        true,
+                        List.of())),
                 0);
         List<SchedulerEffect> canary =
                 feed(new SchedulerInput.Ready(Epoch.FIRST, 2, 100, Set.of(0, 1), Map.of(), false), 0);

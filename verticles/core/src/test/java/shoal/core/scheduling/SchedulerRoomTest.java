@@ -112,7 +112,7 @@ class SchedulerRoomTest {
                 scheduler.prompt(1).lastChunk());
         assertEquals(94 * 16 - 600, scheduler.prompt(1).sparePositions());
         assertEquals("[592, 0, 528, 512, 288]", scheduler.prompt(1).landmarks().toString());
-        stages.feed(new SchedulerInput.PrefilledElsewhere(1, 32, 320));
+        scheduler.connector().appended(1, 32, 320);
         assertEquals(List.of(320), scheduler.prompt(1).snapshots());
         assertEquals(SnapshotPlan.LEAST_STATES, scheduler.statesUsed());
         scheduler.pausingPrompts(_ -> 1000);
@@ -121,7 +121,8 @@ class SchedulerRoomTest {
         assertNull(scheduler.prompt(1));
         stages.finish();
         assertEquals(4, scheduler.statesUsed());
-        assertEquals("release [1]", stages.feed(new SchedulerInput.MakeRoom(1500)));
+        scheduler.connector().makeRoom(1500);
+        assertEquals("release [1]", stages.feed(new SchedulerInput.Tick()));
     }
 
     @Test

@@ -57,7 +57,10 @@ final class ScriptedStages {
                 Set.of(),
                 Sampling.GREEDY,
                 1,
-                user);
+                user,
+                false,
+                true,
+                List.of());
     }
 
     String submit(int session, int prompt, int maxTokens) {

@@ -21,6 +21,6 @@ final class Sequences {
 
     static Sequence sequence(String user, List<Integer> tokens, int promptSize, Sampling sampling, boolean scored) {
         return new Sequence(new SchedulerRequest(
-                1, tokens, promptSize, SamplingState.START, 100, Set.of(), sampling, 1, user, scored));
+                1, tokens, promptSize, SamplingState.START, 100, Set.of(), sampling, 1, user, scored, true, List.of()));
     }
 }

@@ -13,6 +13,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.SessionToken;
 import shoal.codec.wire.Slice;
+import shoal.core.draft.Proposal;
 import shoal.core.draft.StepCosts;
 
 class SpeculativeDecodingTest {
@@ -108,7 +109,7 @@ class SpeculativeDecodingTest {
     }
 
     @Test
-    void draftsWithoutSourceOrConfidenceAreVerifiedToo() {
+    void draftsWithoutConfidenceAreVerifiedToo() {
         var asking = new ScriptedStages(8, 8, Drafting.NONE);
         asking.ready(1, 1000);
         asking.warmUp();
@@ -117,6 +118,7 @@ class SpeculativeDecodingTest {
         asking.back();
         assertEquals(
                 "1:4-6",
-                asking.feed(new SchedulerInput.Drafted(1, asking.guess.line(), 5, List.of(ScriptedStages.TOKEN))));
+                asking.feed(new SchedulerInput.Proposed(
+                        1, asking.guess.line(), List.of(new Proposal(ScriptedStages.TOKEN, Proposal.Source.MODEL)))));
     }
 }

@@ -123,7 +123,6 @@ class CoordinatorTest extends ScriptedNodes {
                 "Waiting(the swarm waits for a node to join: its last one, a, is lost. Start a node.); node a, which ran layers 0-0, is lost: silent; 2 Interrupted; Discover(); waiting for a node to join, and has 0",
                 tell(new PlacementInput.Went(id(0), "silent")));
         assertEquals("RECOVERING STUCK", state());
-        assertEquals(last(PlacementEffect.Waiting.class).reason(), coordinator.waitingReason());
     }
 
     /** Lets the running answers take a token every few seconds. */

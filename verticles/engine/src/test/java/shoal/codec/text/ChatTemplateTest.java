@@ -97,42 +97,6 @@ class ChatTemplateTest {
     }
 
     @Test
-    void aReplyInChannelsCanBeGoneOnWith() throws IOException {
-        ChatTemplate template = ChatTemplate.of(
-                Files.readString(SharedData.file("testdata/templates/templates/openai-gpt-oss-120b.jinja")));
-        String thought = "<|channel|>analysis<|message|>Easy.";
-        String call = "<|channel|>commentary to=functions.f <|constrain|>json<|message|>{}";
-        Map.of(
-                        thought + "<|end|><|start|>assistant<|channel|>final<|message|>Four.",
-                        "Four.",
-                        "<|channel|>final <|constrain|>json<|message|>4",
-                        "4",
-                        thought,
-                        "",
-                        "Two <|channel|>s",
-                        "Two <|channel|>s")
-                .forEach((reply, content) -> {
-                    assertEquals(content, answerOf(reply));
-                    String prompt = template.render(
-                            List.of(
-                                    Map.of("role", "user", "content", "2 + 2?"),
-                                    Map.of("role", "assistant", "content", answerOf(reply)),
-                                    Map.of("role", "user", "content", "Sure?")),
-                            null,
-                            true,
-                            Map.of());
-                    assertTrue(prompt.contains("<|channel|>final<|message|>" + content + "<|end|>"), prompt);
-                });
-        assertEquals(call, answerOf(thought + "<|end|><|start|>assistant" + call));
-    }
-
-    /** The part of a reply that goes into the conversation. gpt-oss' template rejects the reasoning there. */
-    private static String answerOf(String reply) {
-        var channels = new Channels();
-        return channels.next(reply).answer() + channels.end().answer();
-    }
-
-    @Test
     void aMessageWithoutContentIsAnEmptyOneWhereATemplateNeedsText() {
         var call = new LinkedHashMap<String, Object>(Map.of("role", "assistant", "tool_calls", List.of()));
         var none = new LinkedHashMap<>(call);

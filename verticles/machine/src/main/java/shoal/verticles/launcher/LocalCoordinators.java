@@ -44,7 +44,7 @@ public final class LocalCoordinators {
     void start(Profile profile) throws IOException {
         start(
                 new CoordinatorConfig(profile, ModelPreset.NONE, ModelOrigin.BOOTSTRAP, true, true, List::of),
-                new LifecycleEffect.Start(0, "", !profile.coordinator().standby(), false, List.of()),
+                new LifecycleEffect.Start(0, "", !profile.coordinator().standby(), List.of()),
                 runner -> process.bus()
                         .tell(
                                 BusAddresses.CLUSTER_STATE_UPDATES,

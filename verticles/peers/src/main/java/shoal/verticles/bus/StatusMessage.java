@@ -91,11 +91,7 @@ public interface StatusMessage {
             long tokenNanos,
             long exchangeNanos,
             int exchanges,
-            double gain) {
-        public NodeId leader() {
-            return members.getFirst().node();
-        }
-    }
+            double gain) {}
 
     /**
      * @param share of a token at present, 0 to 1

@@ -14,8 +14,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
@@ -52,7 +50,6 @@ import shoal.verticles.peer.PeerRefusedException;
  * spreads without the owner; each member also calls on the administrators and the first successors at intervals. One event loop.
  */
 public final class MembershipVerticle extends VerticleBase {
-    private static final Logger LOG = LoggerFactory.getLogger(MembershipVerticle.class);
     public static final Duration CALL_INTERVAL = Duration.ofSeconds(5);
     /** While all answer, since a new roster is told at once. A connection without streams lasts twice as long. */
     private static final Duration REST = Duration.ofSeconds(30);

@@ -155,7 +155,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         finder = new ModelFinder(vertx, endpoint, bus, profile, preset, origin);
         projectors = new ProjectorFinder(vertx, endpoint, bus, profile, origin);
         upkeep = new PlacementDriver(endpoint, bus, profile, commands, finder, orders, cache, driver);
-        journal = new JournalReplicationStreams(endpoint, bus, profile, preset, driver);
+        journal = new JournalReplicationStreams(endpoint, bus, profile, driver);
         stages = new CoordinatorStageStreams(endpoint, commands, driver);
         var prediction = new ExpertPrediction(vertx, profile, driver, stages);
         Audits audits = upkeep.audits();
@@ -163,17 +163,7 @@ public final class CoordinatorVerticle extends VerticleBase {
 
         var images = new ImageInputPipeline(environment, vertx, endpoint, profile, projectors, driver);
         bus.listen(BusAddresses.WAITING, news -> waitingReason = news.reason());
-        new RequestPreprocessor(
-                        vertx,
-                        profile,
-                        bus,
-                        driver,
-                        engine,
-                        audits,
-                        images,
-                        preset,
-                        () -> waitingReason,
-                        upkeep.members()::working)
+        new RequestPreprocessor(vertx, profile, bus, driver, engine, audits, images, preset, () -> waitingReason)
                 .start();
         new PlainPromptHandler(vertx, profile, bus, driver, engine, audits, () -> waitingReason).start(endpoint);
         prediction.answer(bus);

@@ -22,7 +22,6 @@ import shoal.codec.wire.ConnectionFrame;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.JournalFrame;
-import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.StreamKind;
 import shoal.core.failover.LeaderElection;
 import shoal.core.failover.Liveness;
@@ -50,7 +49,6 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
     private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
-    private final ModelPreset preset;
     private final CoordinatorDriver driver;
     private final HeartbeatMonitor watch;
 
@@ -68,12 +66,10 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
     private boolean stopped;
     private long lookupNanos = System.nanoTime();
 
-    JournalReplicationStreams(
-            PeerNetwork endpoint, CommandBus bus, Profile profile, ModelPreset preset, CoordinatorDriver driver) {
+    JournalReplicationStreams(PeerNetwork endpoint, CommandBus bus, Profile profile, CoordinatorDriver driver) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
-        this.preset = preset;
         this.driver = driver;
         watch = new HeartbeatMonitor(endpoint.vertx(), endpoint, () -> Epoch.FIRST, Liveness.Bounds.PATIENT, this);
         Consumer<FrameStream> handler = stream -> stream.onFrame(frame -> serve(stream, frame));

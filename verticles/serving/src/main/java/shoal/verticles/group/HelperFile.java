@@ -19,7 +19,6 @@ import shoal.bridge.kernel.host.HelperStage;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.host.Offload;
 import shoal.codec.base.ByteRange;
-import shoal.codec.gguf.Gguf;
 import shoal.codec.group.Assignment;
 import shoal.codec.metainfo.Metainfo;
 import shoal.engine.arch.Architectures;
@@ -135,10 +134,6 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
             }
         }
         file.settle(SETTLING_NANOS);
-    }
-
-    Gguf header() {
-        return file.header();
     }
 
     /** A helper with an empty cache. Its rows do not depend on the two settings. */

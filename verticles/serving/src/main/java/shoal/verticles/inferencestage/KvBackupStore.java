@@ -337,10 +337,6 @@ final class KvBackupStore implements SpareKvBackups, AutoCloseable {
         stages.keySet().removeIf(sources);
     }
 
-    long maxBytes() {
-        return maxBytes;
-    }
-
     synchronized long sizeBytes() {
         return shelf.sizeBytes();
     }

@@ -13,7 +13,6 @@ import shoal.core.prefix.KvMessage;
 import shoal.core.swarm.PacedFrames;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.PeerConnection;
 
 /** The stream from a stage to its spare. Across a network it forms no queue. One event loop. */
 final class KvBackupStream {
@@ -48,10 +47,6 @@ final class KvBackupStream {
             stop();
             closed.run();
         });
-    }
-
-    PeerConnection peer() {
-        return stream.peer();
     }
 
     /** The frames' bulk buffers must stay as they are until the future completes. */

@@ -53,7 +53,7 @@ public final class ClusterStateVerticle extends VerticleBase {
     public ClusterStateVerticle(PeerNetwork peers, CommandBus bus, Profile profile, long memoryBytes) {
         this.peers = peers;
         this.bus = bus;
-        residency = new ModelLifecycle(peers.nodeId(), new SecureRandom().nextLong() | 1, memoryBytes).watchingFiles();
+        residency = new ModelLifecycle(peers.nodeId(), new SecureRandom().nextLong() | 1, memoryBytes);
         polled = new CoordinatorPoller(peers, bus, profile, this::clusterState, this::feed);
     }
 

@@ -33,6 +33,7 @@ import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.StopReason;
 import shoal.codec.wire.StreamKind;
+import shoal.core.draft.Proposal;
 import shoal.core.prefix.KvMessage;
 import shoal.core.scheduling.CopiedPages;
 import shoal.core.scheduling.Scheduler;
@@ -186,7 +187,9 @@ final class StageLoop implements AutoCloseable {
                 sampling,
                 recoveries,
                 "user",
-                scored);
+                scored,
+                true,
+                List.of());
         inputs.add(transcribes ? new SchedulerInput.SubmitTranscribed(request) : new SchedulerInput.Submit(request));
     }
 
@@ -235,11 +238,11 @@ final class StageLoop implements AutoCloseable {
             case SchedulerEffect.Proven _ -> {}
             case SchedulerEffect.Draft wish -> {
                 int from = wish.tokens().size();
-                List<Integer> drafts = IntStream.range(from, from + wish.most())
+                List<Proposal> drafts = IntStream.range(from, from + wish.most())
                         .map(Objects.requireNonNull(draftModel))
-                        .boxed()
+                        .mapToObj(token -> new Proposal(token, Proposal.Source.MODEL))
                         .toList();
-                inputs.addFirst(new SchedulerInput.Drafted(wish.session(), wish.line(), from, drafts));
+                inputs.addFirst(new SchedulerInput.Proposed(wish.session(), wish.line(), drafts));
             }
         }
     }

@@ -67,8 +67,7 @@ final class SimModelLifecycle {
         this.models = models;
         this.host = host;
         process = host.process();
-        state = new ModelLifecycle(host.id, models.random.nextLong() | 1, host.spec.stranger() ? 0 : SimModels.MEMORY)
-                .watchingFiles();
+        state = new ModelLifecycle(host.id, models.random.nextLong() | 1, host.spec.stranger() ? 0 : SimModels.MEMORY);
         driver = process.drive(state, new LifecycleInput.Tick(), this::carryOut);
         disk = new SimDisk(this, models, stored);
         reasons = new SimWaitCheck(models, this);
@@ -319,7 +318,7 @@ final class SimModelLifecycle {
                 planned = files;
                 dropUnusedLayers();
             }
-            case LifecycleEffect.Admit(long request, NodeId _) -> {
+            case LifecycleEffect.Admit(long request) -> {
                 Asked asked = Objects.requireNonNull(requests.get(request));
                 admitted.put(request, asked.file());
                 process.after(0, () -> dispatch(asked, process.nowNanos(), false));

@@ -268,17 +268,6 @@ public final class CoordinatorProxyServer {
             attempt = own.start(own.of(file), job, footprint, this::tell);
         }
 
-        /** A bad request is an end after which no version tries another coordinator. */
-        private void withdraw(ApiException why) {
-            if (!why.code().equals(ApiException.CANCELLED)) {
-                return; // This machine ends, and the job's owner then looks for another coordinator.
-            }
-            if (attempt != null) {
-                attempt.discard();
-            }
-            tell(new JobMessage.BadRequest(String.valueOf(why.getMessage())));
-        }
-
         private void tell(JobMessage news) {
             stream.send(ProxyMessageCodec.write(news));
             if (LocalJobSubmitter.isLast(news)) {

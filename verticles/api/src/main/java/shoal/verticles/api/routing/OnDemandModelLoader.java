@@ -11,7 +11,6 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.NodeId;
 import shoal.core.lifecycle.Demand;
 import shoal.core.lifecycle.LifecycleEffect;
 import shoal.core.lifecycle.LifecycleInput;
@@ -170,7 +169,7 @@ public final class OnDemandModelLoader {
         if (news instanceof LifecycleEffect.Wait(long request, String why)
                 && waiting.get(request) instanceof Waiter waiter) {
             waiter.why = waiter.wait.get() instanceof RequestStatus wait ? wait.sentence() : why;
-        } else if (news instanceof LifecycleEffect.Admit(long request, NodeId _)
+        } else if (news instanceof LifecycleEffect.Admit(long request)
                 && waiting.get(request) instanceof Waiter waiter) {
 
             waiter.admitted.tryComplete();

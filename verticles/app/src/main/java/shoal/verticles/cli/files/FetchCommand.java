@@ -619,8 +619,4 @@ public final class FetchCommand implements Callable<Integer> {
             return Files.createSymbolicLink(target, there);
         }
     }
-
-    static Map<String, Long> bytes(Map<TransferMessage.Source, Long> bySource) {
-        return TransferMessage.Source.named(bySource);
-    }
 }

@@ -64,11 +64,6 @@ final class ComputeOptions {
     /** How many positions a sequence will have at most, told by the model's metadata and tokenizer. */
     interface Positions extends ToLongBiFunction<Gguf, Tokenizer> {}
 
-    /** Opens a model if there is memory for it and so many positions; the cache grows only as it is used. */
-    LocalModel open(FoundModel model, Positions positions) throws IOException {
-        return open(model, _ -> true, positions);
-    }
-
     /** @param allowsInt8 as for {@link LocalModel#open} */
     LocalModel open(FoundModel model, Predicate<Gguf> allowsInt8, Positions positions) throws IOException {
         LocalModel opened = LocalModel.open(

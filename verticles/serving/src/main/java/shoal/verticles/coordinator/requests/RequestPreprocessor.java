@@ -18,7 +18,6 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.command.CommandException;
-import shoal.codec.command.Result;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.GenerationFrame;
 import shoal.codec.wire.JournalFrame;
@@ -68,7 +67,6 @@ public final class RequestPreprocessor {
     private final ImageInputPipeline pictures;
     private final ModelVariants variants;
     private final Supplier<String> waitingReason;
-    private final Supplier<Collection<Result.Capabilities>> nodes;
 
     /** By the ids of their jobs. */
     private final Map<String, Running> running = new HashMap<>();
@@ -94,9 +92,7 @@ public final class RequestPreprocessor {
             Audits audits,
             ImageInputPipeline pictures,
             ModelPreset preset,
-            Supplier<String> waitingReason,
-            Supplier<Collection<Result.Capabilities>> nodes) {
-        this.nodes = nodes;
+            Supplier<String> waitingReason) {
         this.vertx = vertx;
         this.profile = profile;
         this.bus = bus;
