@@ -33,6 +33,9 @@ final class EarlierMachinesIT {
     private static final String PULLED = "http://127.0.0.1:18098/tiny.gguf";
     private static final String ANNS_KEY = "shoal-d5qnk8kdzfjkzc6gk673nj3b7vm195g5";
 
+    /** The default cache of the releases before 0.6. With random weights, {@code int8} changes a text after a few tokens. */
+    private static final String F16 = "--set=compute.cache=f16";
+
     @TempDir
     private Path directory;
 
@@ -63,7 +66,7 @@ final class EarlierMachinesIT {
     @Tag("deep")
     @Tag("earlier-stores")
     void theFourthKeepsItsPeopleAdministratorAndAdapterToo() throws Exception {
-        startOn(EarlierVersion.FOURTH);
+        startOn(EarlierVersion.FOURTH, F16);
         assertEquals("oh\ufffdiqnfN a\ufffdoh", text(ask(PULLED, "Once upon a time number 0", 8, ANNS_KEY)));
         assertEquals("il\ufffdit\ufffd3\ufffdv\u0001", text(ask("keeper", "Once upon a time number 0", 8, ANNS_KEY)));
         String members = command("members");
@@ -79,7 +82,7 @@ final class EarlierMachinesIT {
     void theFifthKeepsItsRecordsAndPrefixes() throws Exception {
         String ann = "shoal-em5ance8325cbvryj654r4e792zg8fdq";
         String ben = "shoal-3w68tm08gdjwaz9yhmgezd47p1j96xey";
-        startOn(EarlierVersion.FIFTH);
+        Computer machine = startOn(EarlierVersion.FIFTH);
         String people = command("people");
         assertTrue(people.matches("(?s).*Ann +chat .*phone.*") && !people.contains("never"), people);
         assertEquals(
@@ -87,6 +90,8 @@ final class EarlierMachinesIT {
         JsonNode reply = ask(PULLED, "Once upon a time number 0. ".repeat(15) + "Once", 8, ann);
         assertEquals("nt\ufffdnfnt\ufffd\ufffdiynt", text(reply));
         assertEquals(288, cachedTokens(reply));
+        machine.crash();
+        start(F16);
         assertEquals("il\ufffdit\ufffd3\ufffdv\u0001", text(ask("keeper", "Once upon a time number 0", 8, ann)));
         String members = command("members");
         assertTrue(members.matches("(?s).*laptop +f1ea0d40 +standby, admin.* 0\\.5\\.0.*"), members);
@@ -167,9 +172,9 @@ final class EarlierMachinesIT {
         return reply.at("/usage/prompt_tokens_details/cached_tokens").asInt();
     }
 
-    private void startOn(EarlierVersion version) throws IOException {
+    private Computer startOn(EarlierVersion version, String... options) throws IOException {
         unpack(version);
-        start();
+        return start(options);
     }
 
     private void unpack(EarlierVersion version) throws IOException {
@@ -182,9 +187,11 @@ final class EarlierMachinesIT {
         }
     }
 
-    private Computer start() {
+    private Computer start(String... options) {
         JsonNode owner = Checkout.JSON.readTree(store.resolve("swarm.json")).required("owner");
-        Computer machine = testbed.on("up").up("--store=" + store, "--set=compute.device=cpu");
+        Computer machine = testbed.on("up")
+                .up(Stream.concat(Stream.of("--store=" + store, "--set=compute.device=cpu"), Stream.of(options))
+                        .toArray(String[]::new));
         api = URI.create(machine.api());
         assertEquals(owner, Checkout.JSON.readTree(store.resolve("swarm.json")).path("owner"));
         assertEquals("2147483648", command("config", "get", "memory"));
