@@ -94,8 +94,9 @@ class GroupSwarmTest {
     @Test
     void twoStagesHelpEachOtherWithSeveralAnswersAtOnce() throws Exception {
         try (var swarm = new SmallSwarm(directory)) {
-            swarm.start(Role.NODE, "first");
-            swarm.start(Role.NODE, "second");
+            // With room for all layers, a node could get them for one late ping of the other.
+            swarm.start(Role.NODE, "first", "compute.memoryBytes=6500000");
+            swarm.start(Role.NODE, "second", "compute.memoryBytes=6500000");
             swarm.start(Role.COORDINATOR, "coordinator", ALWAYS, NO_SPARES, NO_WARM_UP, "coordinator.nodes=2");
             swarm.log.awaitLine("computes layers .* together with .*");
             swarm.log.awaitLine("computes layers .* together with .*");
