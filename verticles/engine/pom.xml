@@ -41,6 +41,12 @@
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
+    <!-- For codec's test fixtures, whose own libraries do not come with them. -->
+    <dependency>
+      <groupId>com.networknt</groupId>
+      <artifactId>json-schema-validator</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
   <build>
     <plugins>
