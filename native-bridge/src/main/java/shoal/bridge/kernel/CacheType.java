@@ -3,7 +3,7 @@ package shoal.bridge.kernel;
 import java.util.Locale;
 import java.util.stream.Stream;
 
-/** How keys and values are kept. Attention reads them back as F32 and computes in F32. A type's place is its number in files. */
+/** How keys and values are kept. Attention reads all but {@link #INT8} back as F32, and computes in F32. A type's place is its number in files. */
 public enum CacheType {
     F32,
     /** Rounded to the nearest half. */

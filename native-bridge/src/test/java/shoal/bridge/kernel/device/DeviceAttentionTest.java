@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
@@ -68,7 +69,7 @@ public class DeviceAttentionTest extends DeviceTesting {
     }
 
     @ParameterizedTest
-    @EnumSource
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "INT8") // Only the CPU has it.
     void keepsKeysAndValuesAsTheOracle(CacheType type) {
         for (int headSize : new int[] {32, 96}) {
             // A last bit of a key can decide which level it is rounded to.
@@ -120,7 +121,7 @@ public class DeviceAttentionTest extends DeviceTesting {
 
     /** Keys and values that another stage takes up: it goes on as the first would have, whoever has computed them. */
     @ParameterizedTest
-    @EnumSource
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "INT8") // Only the CPU has it.
     void copiedKeysAndValuesGoOnAsTheirOwn(CacheType type) {
         int width = 6 * 32;
         Program program = attention(32, SCORES.getFirst(), type);
@@ -263,7 +264,7 @@ public class DeviceAttentionTest extends DeviceTesting {
     void stepsFromAGraphAreThoseWithout() {
         int width = 6 * 32;
         int steps = steps();
-        for (CacheType type : CacheType.values()) {
+        for (CacheType type : EnumSet.complementOf(EnumSet.of(CacheType.INT8))) {
             Program program = attention(32, SCORES.get(2), type);
             float[] input = floats(steps * width, new Random(SEED));
             try (Arena arena = Arena.ofShared();

@@ -152,7 +152,7 @@ class GgmlModelsTest {
 
     /** The text takes several passes, and the cache grows under it. */
     @ParameterizedTest
-    @EnumSource
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "INT8") // Only the CPU has it.
     void exportsALongTextInEachCacheType(CacheType type) throws Exception {
         int[] tokens = new Random(2).ints(700, 0, 250).toArray();
         try (var model = new RandomSource(Recipe.of("qwen35-tiny"), FileType.F32, 1);
