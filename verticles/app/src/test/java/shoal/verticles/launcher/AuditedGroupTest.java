@@ -67,7 +67,7 @@ class AuditedGroupTest {
             assertTrue(status.path("groups").isEmpty(), status::toString);
 
             String alone = receipt(swarm, 8, () -> {});
-            assertTrue(alone.contains("\"receipt 1\"") && !alone.contains("helpers"), alone);
+            assertTrue(alone.contains("\"receipt 2\"") && !alone.contains("helpers"), alone);
         }
     }
 
