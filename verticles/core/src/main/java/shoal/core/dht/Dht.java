@@ -523,7 +523,9 @@ public final class Dht implements StateMachine<Dht.Input, Dht.Effect> {
     // ------------------------------------------------------------------------------------------------- lookups
 
     private Operation start(Hash256 target, Goal goal) {
-        var operation = new Operation(new DhtLookup(target, self, table.closest(target, KBucket.K)), goal);
+        var lookup =
+                new DhtLookup(target, self, table.closest(target, KBucket.K), table.closest(self.hash(), KBucket.K));
+        var operation = new Operation(lookup, goal);
         operations.add(operation);
         return operation;
     }
@@ -576,8 +578,7 @@ public final class Dht implements StateMachine<Dht.Input, Dht.Effect> {
             throw new IllegalStateException("query " + queryId + " is known, or queries are more than " + MAX_QUERIES);
         }
         boolean mustWait = joining == Joining.TRYING || joining == Joining.PAUSING || joining == Joining.LOOKING;
-        var operation = new Operation(new DhtLookup(target, self, table.closest(target, KBucket.K)), goal);
-        operations.add(operation);
+        Operation operation = start(target, goal);
         queries.put(queryId, operation);
         if (goal instanceof ProviderQuery query) {
             found(query, store.find(query.key, nowSeconds(), ProviderRecordStore.MAX_PER_KEY, random));

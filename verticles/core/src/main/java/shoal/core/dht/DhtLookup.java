@@ -16,6 +16,10 @@ import shoal.codec.base.StateMachine;
  * what honest nodes named. So the lookup also follows <em>leads</em>, however far they are: the closest contacts of the
  * own table, and the closest that each answer names. An honest chain of referrals then ends only where all leads of its
  * nodes are malicious.
+ *
+ * <p>Malicious nodes can also fill a whole bucket of the own table, since they name only each other. They are a minority,
+ * so their K closest lie farther from the target than this node's K neighbours lie from it. A lookup that would end so
+ * takes further leads from those neighbours.
  */
 final class DhtLookup implements StateMachine<DhtLookup.Input, DhtLookup.Effect> {
     static final int ALPHA = 3;
@@ -29,6 +33,9 @@ final class DhtLookup implements StateMachine<DhtLookup.Input, DhtLookup.Effect>
     static final int OWN_LEADS = 6;
 
     static final int NAMED_LEADS = 3;
+
+    /** A result is sparse if it spreads this many times as far as the neighbours. By chance, about one in sixty is. */
+    static final int SPARSE_FACTOR = 2;
 
     static final int MAX_ASKED = 256;
     static final int MAX_CANDIDATES = 1024;
@@ -102,15 +109,22 @@ final class DhtLookup implements StateMachine<DhtLookup.Input, DhtLookup.Effect>
     /** The candidates in state ASKED, oldest first. */
     private final List<Candidate> inFlight = new ArrayList<>();
 
+    /** Empty once they have become candidates. */
+    private List<Contact> neighbours;
+
     private int asked;
     private int answered;
     private int doubtfulAsked;
     private boolean done;
 
-    /** @param known from the routing table, in any order */
-    DhtLookup(Hash256 target, NodeId self, List<Contact> known) {
+    /**
+     * @param known from the routing table, in any order
+     * @param neighbours the K contacts closest to this node, closest first
+     */
+    DhtLookup(Hash256 target, NodeId self, List<Contact> known, List<Contact> neighbours) {
         this.target = target;
         this.self = self;
+        this.neighbours = neighbours;
         for (Contact contact : known) {
             learn(contact, new Standing());
         }
@@ -174,14 +188,30 @@ final class DhtLookup implements StateMachine<DhtLookup.Input, DhtLookup.Effect>
         var effects = new ArrayList<Effect>();
         boolean leadsAreOpen = followLeads(nowNanos, effects);
         if (!choose(false, nowNanos, effects) && !leadsAreOpen && !choose(true, nowNanos, effects)) {
-            done = true;
-            effects.add(new Done(byDistance.values().stream()
+            List<Contact> closest = byDistance.values().stream()
                     .filter(candidate -> candidate.state == State.ANSWERED)
                     .limit(KBucket.K)
                     .map(candidate -> candidate.contact)
-                    .toList()));
+                    .toList();
+            if (isSparse(closest)) {
+                neighbours.subList(0, OWN_LEADS).forEach(neighbour -> follow(learn(neighbour, new Standing())));
+                neighbours = List.of();
+                return nextQuestions(nowNanos);
+            }
+            done = true;
+            effects.add(new Done(closest));
         }
         return effects;
+    }
+
+    private boolean isSparse(List<Contact> closest) {
+        return closest.size() == KBucket.K
+                && neighbours.size() == KBucket.K
+                && radius(closest, target) > SPARSE_FACTOR * radius(neighbours, self.hash());
+    }
+
+    private static long radius(List<Contact> closestFirst, Hash256 centre) {
+        return KBucket.head(closestFirst.getLast().id().hash().xor(centre));
     }
 
     /**

@@ -3,6 +3,7 @@ package shoal.core.dht;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -32,7 +33,7 @@ class DhtLookupTest {
     void nobodyKnownIsNobodyFound() {
         assertEquals(
                 List.of(new DhtLookup.Done(List.of())),
-                new DhtLookup(Hash256.ZERO, SELF, List.of()).handle(new DhtLookup.Start(), 0));
+                new DhtLookup(Hash256.ZERO, SELF, List.of(), List.of()).handle(new DhtLookup.Start(), 0));
     }
 
     @Test
@@ -41,7 +42,7 @@ class DhtLookupTest {
         for (int i = 1; i <= 10; i++) {
             known.add(RoutingTableTest.contact(i));
         }
-        var lookup = new DhtLookup(Hash256.ZERO, SELF, known);
+        var lookup = new DhtLookup(Hash256.ZERO, SELF, known, List.of());
         assertEquals(
                 List.of(
                         new DhtLookup.Ask(known.get(0)),
@@ -94,7 +95,7 @@ class DhtLookupTest {
                             .map(DhtLookupTest::contact)
                             .toList());
         }
-        var lookup = new DhtLookup(target, SELF, List.of(contact(ids.get(0)), contact(ids.get(1))));
+        var lookup = new DhtLookup(target, SELF, List.of(contact(ids.get(0)), contact(ids.get(1))), List.of());
         var inFlight = new ArrayDeque<Contact>();
         var done = new ArrayList<Contact>();
         var asked = new HashSet<NodeId>();
@@ -138,7 +139,7 @@ class DhtLookupTest {
     @Test
     void whoseNeighboursDiedIsStillHeard() {
         var only = RoutingTableTest.contact(9);
-        var lookup = new DhtLookup(Hash256.ZERO, SELF, List.of(only));
+        var lookup = new DhtLookup(Hash256.ZERO, SELF, List.of(only), List.of());
         lookup.handle(new DhtLookup.Start(), 0);
         var named = new ArrayList<Contact>();
         for (int i = 1; i <= 6; i++) {
@@ -172,7 +173,7 @@ class DhtLookupTest {
             accomplices.add(RoutingTableTest.contact(100 + i));
         }
         Map<Contact, List<Contact>> truths = Map.of(honest, List.of(next), next, List.of(holder), holder, List.of());
-        var lookup = new DhtLookup(Hash256.ZERO, SELF, List.of(liar, honest));
+        var lookup = new DhtLookup(Hash256.ZERO, SELF, List.of(liar, honest), List.of());
         var effects = new ArrayDeque<>(lookup.handle(new DhtLookup.Start(), 0));
         while (effects.peek() instanceof DhtLookup.Ask(Contact asked)) {
             effects.remove();
@@ -182,11 +183,38 @@ class DhtLookupTest {
         assertEquals(holder, ((DhtLookup.Done) effects.remove()).closest().getFirst());
     }
 
+    /** The own table has only liars near the target. Their twenty spread four times as far as the neighbours do. */
+    @Test
+    void neighboursLeadOutOfABucketOfLiars() {
+        Hash256 target = at(0x8000).id().hash();
+        Contact holder = at(0x8001);
+        var liars = new ArrayList<Contact>();
+        var neighbours = new ArrayList<Contact>();
+        for (int i = 1; i <= KBucket.K; i++) {
+            liars.add(at(0x8000 + 4 * i));
+            neighbours.add(at(i));
+        }
+        var lookup = new DhtLookup(target, SELF, liars, neighbours);
+        var effects = new ArrayDeque<>(lookup.handle(new DhtLookup.Start(), 0));
+        while (effects.peek() instanceof DhtLookup.Ask(Contact asked)) {
+            effects.remove();
+            List<Contact> named = liars.contains(asked) ? liars : List.of(holder);
+            effects.addAll(lookup.handle(new DhtLookup.Answered(asked.id(), named), 1));
+        }
+        assertEquals(holder, ((DhtLookup.Done) effects.remove()).closest().getFirst());
+    }
+
+    private static Contact at(int firstTwoBytes) {
+        return contact(Hash256.of(ByteBuffer.allocate(Hash256.SIZE_BYTES)
+                .putShort((short) firstTwoBytes)
+                .array()));
+    }
+
     /** Everybody answers and names twenty new nodes, each closer than all before: an endless retreat. */
     @Test
     void anEndlessRetreatEnds() {
         var random = new Seeds(1).random("sybil", 0);
-        var lookup = new DhtLookup(Hash256.ZERO, SELF, List.of(RoutingTableTest.contact(60_000)));
+        var lookup = new DhtLookup(Hash256.ZERO, SELF, List.of(RoutingTableTest.contact(60_000)), List.of());
         var inFlight = new ArrayDeque<Contact>();
         boolean ended = false;
         var effects = List.copyOf(lookup.handle(new DhtLookup.Start(), 0));

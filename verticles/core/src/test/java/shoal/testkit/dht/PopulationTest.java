@@ -15,7 +15,7 @@ class PopulationTest {
     /** One network serves all aims, since growing it is half the cost. So its churn comes on top of the liars. */
     @ParameterizedTest
     @Tag("deep")
-    @SeedSource(3)
+    @SeedSource(value = 3, failed = -2142753320657567182L)
     void aThousandNodesFindTheirRecordsAmongLiarsAndUnderChurn(long seed) {
         var population = new Population(seed, NODES, List.of(Liars.Lie.EACH_OTHER));
         long joining = population.messagesSent();
