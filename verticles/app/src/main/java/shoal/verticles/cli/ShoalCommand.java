@@ -183,6 +183,8 @@ final class ShoalCommand implements Runnable {
     private static final Map<String, String> ELSEWHERE =
             Map.of("start", "up", "delete", "rm", "unload", "stop", "version", "--version", "help", "--help");
 
+    private static final List<String> WITHOUT_COMMANDS = List.of("--help", "-h", "--version", "-V");
+
     private static final String SHORT_SECTION = "short";
 
     private static final String WELCOME = """
@@ -257,13 +259,17 @@ final class ShoalCommand implements Runnable {
         return Map.entry(name, command);
     }
 
-    /** Builds the command line for these words. Only the named command is built, since building all takes longer than a small transfer. */
+    /**
+     * Builds the command line for these words. Only the named command is built, and none for the short help or the
+     * version, since building all takes longer than a small transfer.
+     */
     static CommandLine line(Environment environment, String[] args) {
         var line = new CommandLine(new ShoalCommand(environment), new CommandFactory(environment));
         boolean named = args.length > 0
                 && COMMANDS.stream().anyMatch(command -> command.getKey().equals(args[0]));
+        boolean needsAll = !named && !(args.length == 1 && WITHOUT_COMMANDS.contains(args[0]));
         for (Map.Entry<String, Class<?>> command : COMMANDS) {
-            if (!named || command.getKey().equals(args[0])) {
+            if (needsAll || command.getKey().equals(args[0])) {
                 line.addSubcommand(command.getKey(), command.getValue());
             }
         }

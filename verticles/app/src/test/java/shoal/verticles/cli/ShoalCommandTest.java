@@ -20,7 +20,7 @@ class ShoalCommandTest {
                 command.getKey()));
         assertEquals(
                 ShoalCommand.COMMANDS.size(),
-                Set.copyOf(ShoalCommand.line(Environment.ofProcess(), new String[] {"--help"})
+                Set.copyOf(ShoalCommand.line(Environment.ofProcess(), new String[0])
                                 .getSubcommands()
                                 .values())
                         .size());
@@ -37,8 +37,10 @@ class ShoalCommandTest {
 
     @Test
     void theHelpBeginsWithUpAndFitsAScreen() {
-        CommandLine shoal = ShoalCommand.line(Environment.ofProcess(), new String[] {"--help"});
-        List<String> lines = shoal.getUsageMessage().lines().toList();
+        CommandLine shoal = ShoalCommand.line(Environment.ofProcess(), new String[0]);
+        CommandLine helping = ShoalCommand.line(Environment.ofProcess(), new String[] {"--help"});
+        assertEquals(Set.of(), helping.getSubcommands().keySet(), "building them takes most of a start");
+        List<String> lines = helping.getUsageMessage().lines().toList();
         assertTrue(lines.getFirst().startsWith("  shoal up "), lines::toString);
         assertTrue(lines.size() < 23, lines::toString);
         for (String line : lines) {
