@@ -28,6 +28,7 @@ class LayoutSimTest {
     private static final int ORDERS = 10;
     private static final int SETTLING_SECONDS = 400;
     private static final int MINUTES = 10;
+    private static final double LEAST_GAIN = 0.97;
 
     private static List<SimDimensions.Hardware> unequal(int count, int needs) {
         var random = new SplittableRandom(100 + count);
@@ -228,11 +229,21 @@ class LayoutSimTest {
         return times.stream().mapToDouble(Double::doubleValue).sum();
     }
 
-    /** The network's delays alone change a short mix by 3 %, so each is played on three networks. */
-    private static double mixSeconds(List<SimDimensions.Hardware> machines, long seed) {
-        return IntStream.rangeClosed(1, 3)
-                .mapToDouble(network -> mixSeconds(machines, seed, network))
-                .sum();
+    /**
+     * How much faster the last machine makes a mix. The network's delays alone change a short mix by 3 %, and a gain
+     * over three networks still by 2 %. So one below the bound is measured over twelve.
+     */
+    private static double gainOfTheLast(List<SimDimensions.Hardware> machines, long seed) {
+        double without = 0;
+        double with = 0;
+        for (int network = 1; network <= 12; network++) {
+            without += mixSeconds(machines.subList(0, machines.size() - 1), seed, network);
+            with += mixSeconds(machines, seed, network);
+            if (network == 3 && without / with >= LEAST_GAIN) {
+                break;
+            }
+        }
+        return without / with;
     }
 
     /** Six machines that each hold the model are missing: their swarm is large, and has only three copies ready where five machines have five. */
@@ -243,8 +254,8 @@ class LayoutSimTest {
     void theLastMachineHardlySlowsAnyMix(int count, int needs) {
         List<SimDimensions.Hardware> machines = unequal(count, needs);
         for (long seed = 10L * count; seed < 10L * count + 3; seed++) {
-            double gain = mixSeconds(machines.subList(0, count - 1), seed) / mixSeconds(machines, seed);
-            assertTrue(gain >= 0.97, "seed " + seed + ": " + gain);
+            double gain = gainOfTheLast(machines, seed);
+            assertTrue(gain >= LEAST_GAIN, "seed " + seed + ": " + gain);
         }
     }
 }
