@@ -124,6 +124,23 @@ test("the page has loops stopped, beyond the repeats that were asked for, and sa
   }
 });
 
+test("a machine of another version is named with its command, and is called neither on nor off", async () => {
+  const member = { role: "standby", online: true, version: "0.8.0", must_upgrade: false };
+  const machines = ["desk", "attic"].map((machine) => ({ machine, percent: 100, off: machine === "attic" }));
+  desk.answers["/v1/shoal/members"] = {
+    machine: "desk",
+    members: [
+      { ...member, name: "desk" },
+      { ...member, name: "attic", version: "0.7.0", must_upgrade: true },
+    ],
+    copies: [{ model: "m", machines, whole: true, lost_with: ["desk"], trouble: "" }],
+  };
+  await open();
+  assert.match(String(await page.locator("#troubles li").textContent()), /^attic runs Shoal 0.7.0.*shoal upgrade$/);
+  assert.deepEqual(await page.locator("#machines .state").allTextContents(), ["on", "other version"]);
+  assert.doesNotMatch(String(await page.locator("#machines").textContent()), /which is off/);
+});
+
 test("a proxy's limit is not taken for a machine that is gone", async () => {
   desk.answers["/v1/shoal/documents"] = 413;
   await open();
@@ -193,12 +210,6 @@ test("neither a second tab nor a refusal on the way ends an answer", async () =>
   assert.ok(!desk.requests.some(({ url }) => url?.endsWith("/stop")));
 });
 
-test("a machine that keeps no answers is asked in its own way", async () => {
-  desk.isOld = true;
-  await open();
-  assert.equal((await halfAnswer()).path, "/v1/chat/completions");
-});
-
 test("a successor that is not ready is asked again, and one without a copy continues the shown words", async () => {
   attic.hasCopies = false;
   await open();
@@ -238,13 +249,11 @@ test("the page waits while no machine answers, and gives a stranger no key", asy
 /** @param {Machine} machine */
 const gotKey = (machine) => machine.requests.some(({ headers }) => headers.authorization);
 
-for (const [stranger, [entrance, isOlder]] of Object.entries({
-  "another swarm": /** @type {const} */ ([{ proofs: [] }, false]),
-  "another swarm in an older machine's place": /** @type {const} */ ([{ proofs: [] }, true]),
-  "a server that admits all pages": /** @type {const} */ ([{}, false]),
+for (const [stranger, entrance] of Object.entries({
+  "another swarm": { proofs: [] },
+  "a server that admits all pages": {},
 })) {
   test(`${stranger} gets no key at a remembered address`, async () => {
-    desk.answers["/v1/shoal/origins"] = { origins: [desk.origin, attic.origin], older: isOlder ? [attic.origin] : [] };
     attic.answers["/v1/shoal/entrance"] = entrance;
     await open();
     await halfAnswer();
@@ -271,15 +280,6 @@ test("another swarm gets no key at the address that a page had turned to before 
   assert.ok(!gotKey(attic));
 });
 
-test("an answer goes on at an older machine, which knows no challenge", async () => {
-  desk.answers["/v1/shoal/origins"] = { origins: [desk.origin, attic.origin], older: [attic.origin] };
-  attic.answers["/v1/shoal/entrance"] = { secure: null, fingerprint: null };
-  await open();
-  const { path } = await halfAnswer();
-  desk.kill();
-  assert.equal((await attic.question()).path, path);
-});
-
 test("a slow prompt is waited for, and a connection that has died in silence is not", async () => {
   attic.kill(); // A jump of the clock may fail a probe.
   await page.clock.install();
@@ -287,7 +287,7 @@ test("a slow prompt is waited for, and a connection that has died in silence is 
   await ask();
   const slow = await desk.question();
   for (let turn = 1; turn <= 4; turn++) {
-    slow.response.write(`: step ${turn}\n\n`);
+    slow.awaits({ kind: "recovering", text: `step ${turn}` });
     await footer().getByText(`Step ${turn}.`).waitFor();
     await page.clock.fastForward(turn * 11_000);
   }

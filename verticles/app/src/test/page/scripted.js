@@ -89,8 +89,6 @@ export class Machine {
   isStranger = false;
   /** Whether it has the answers that were asked for earlier, here or elsewhere. */
   hasCopies = true;
-  /** Shoal 0.4 has no routes for kept answers. */
-  isOld = false;
   /** @type {{method?: string, url?: string, headers: IncomingMessage["headers"]}[]} */
   requests = [];
   /** @type {Record<string, object | string | number | Promise<object | string> | ((query: URLSearchParams, authorization?: string) => object | number)>} The answers by path, before the page's files. A number is a proxy's status. */
@@ -142,9 +140,9 @@ export class Machine {
       const beat = setInterval(() => this.hasPower && response.write(`data: ${JSON.stringify(FEED)}\n\n`), 300);
       return response.on("close", () => clearInterval(beat));
     }
-    if (path.endsWith("/stop") && !this.isOld) return response.end("{}");
+    if (path.endsWith("/stop")) return response.end("{}");
     const asks = request.method === "POST";
-    if (this.isOld ? path === "/v1/chat/completions" : path.includes("/streams/") && (asks || this.hasCopies)) {
+    if (path.includes("/streams/") && (asks || this.hasCopies)) {
       this.#questions.push(new Question(/** @type {Question["body"]} */ (asks ? await json(request) : {}), response));
       return this.#news.emit("question");
     }

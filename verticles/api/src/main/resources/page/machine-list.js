@@ -4,7 +4,7 @@ import { byId, element, update } from "./dom.js";
 import { dotted } from "./format.js";
 
 /**
- * @typedef {{name: string, isHere: boolean, isOn: boolean, role: string, isNeeded: boolean, lines: string[]}} Membership
+ * @typedef {{name: string, isHere: boolean, isOn: boolean, mustUpgrade: boolean, role: string, isNeeded: boolean, lines: string[]}} Membership
  * @typedef {{name: string, state: string, hue: string, strain: string, glance: HTMLElement[], figures: HTMLElement[]}} Work
  *   `glance` is always in sight, and `figures` after a tap
  */
@@ -82,7 +82,7 @@ function fill(card, name) {
   const member = members.find((each) => each.name === name);
   const work = workers.find((each) => each.name === name);
   const state = work?.state ?? (member?.isOn ? "idle" : "lost");
-  const doing = DOING[state] ?? "on";
+  const doing = member?.mustUpgrade ? "other version" : (DOING[state] ?? "on");
   const [summary, figures] = card.children[0].children;
   Object.assign(card.dataset, { state, hue: work?.hue ?? "none" });
   update(summary, [

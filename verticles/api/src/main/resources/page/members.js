@@ -62,10 +62,11 @@ function show(roster) {
     troubles(roster).map((line) => element("li", {}, line)),
   );
   listMembers(
-    roster.members.map(({ name, role, online }) => ({
+    roster.members.map(({ name, role, online, must_upgrade }) => ({
       name,
       role,
       isOn: online,
+      mustUpgrade: must_upgrade,
       isHere: name === roster.machine,
       isNeeded: Boolean(roster.copies?.some(({ lost_with }) => lost_with.includes(name))),
       lines: [ROLES[role] ?? role, ...holdings(roster, name)],
@@ -109,7 +110,7 @@ function holdings({ members, copies = [] }, name) {
       ? [`${percent}\u00a0% of ${model}`]
       : [];
   });
-  const waiting = [...new Set(off)];
+  const waiting = [...new Set(off)].filter((each) => !members.some((it) => it.name === each && it.must_upgrade));
   const until = waiting.length
     ? ` A copy is on ${waiting.join(" and ")}, which ${waiting.length > 1 ? "are" : "is"} off.`
     : "";

@@ -20,7 +20,7 @@ final class CopiesText {
                     .sorted(Comparator.comparing(copy -> sumsUp ? -copy.percent() : 0))
                     .map(copy -> copy.machine()
                             + (copy.percent() < 100 ? " " + copy.percent() + " %" : "")
-                            + (copy.off() ? " (off)" : ""))
+                            + (copy.off() ? whyOutOfReach(copy, status.roster()) : ""))
                     .toList();
             rows.add(List.of(
                     model.model(),
@@ -28,6 +28,13 @@ final class CopiesText {
                     survival(model, status.roster())));
         }
         return status.copies().isEmpty() || status.roster().members().size() < 2 ? "" : Columns.of(screen, rows);
+    }
+
+    private static String whyOutOfReach(Reply.Copy copy, Reply.Roster roster) {
+        return roster.members().stream()
+                        .anyMatch(member -> member.name().equals(copy.machine()) && member.mustUpgrade())
+                ? " (other version)"
+                : " (off)";
     }
 
     static Stream<String> troubles(Reply.Status status) {

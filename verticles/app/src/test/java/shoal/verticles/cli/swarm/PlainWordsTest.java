@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.junit.jupiter.api.Test;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
@@ -24,6 +25,21 @@ final class PlainWordsTest {
                 "smol: ready, 1 request\n  runs on desk (vulkan:0), laptop (on battery); in reserve: attic; in use: games",
                 StatusText.brief(
                         OrderCodec.read(ModelStatus.class, JsonMapper.shared().readTree(model))));
+    }
+
+    @Test
+    void aCopyOnAMachineOfAnotherVersionIsNotCalledOff() {
+        String status = """
+                {"swarm": "home", "private": true, "machine": "desk", "idle": false, "models": [], "members": [
+                  {"name": "attic", "id": "01", "administrator": false, "version": "0.7.0", "must_upgrade": true, "role": "standby"},
+                  {"name": "shed", "id": "02", "administrator": false, "version": "0.7.0", "must_upgrade": false, "role": "standby"}],
+                 "warnings": [], "copies": [{"model": "m", "whole": true, "lost_with": [], "trouble": "", "mirrors": [], "machines": [
+                  {"machine": "attic", "percent": 100, "off": true}, {"machine": "shed", "percent": 100, "off": true}]}]}""";
+        String table = CopiesText.table(
+                OrderCodec.read(Reply.Status.class, JsonMapper.shared().readTree(status)),
+                false,
+                new TerminalSize(24, 80));
+        assertTrue(table.contains("attic (other version), shed (off)"), table);
     }
 
     @Test
